@@ -9,6 +9,7 @@
 #include "base/no_memory.h"
 #include "base/parse.h"
 #include "base/slog.h"
+#include "zk/zk_batcher.h"
 #include "zk/znode.h"
 
 #define RETRY_MS     200
@@ -18,6 +19,7 @@
 
 struct topic_configs {
         struct topic_configs_options o;
+        struct zk_batcher reads;
         struct map *known; /* topic -> mark_of() its id; or @t: it goes without its settings */
         int64_t last_seen; /* the number of the newest notification; -1: there was none */
         bool paused, retention_unknown;
@@ -167,7 +169,7 @@ static int ask(struct config_read *c)
         char path[ZNODE_PATH_SIZE];
 
         znode_path_topic_config(c->topic, path);
-        return zk_get_proven(c->owner->o.zk, c->owner->o.loop, path, on_read, c);
+        return zk_batcher_get_proven(&c->owner->reads, path, on_read, c);
 }
 
 static void start_read(struct topic_configs *t, const char *topic, struct config_wait *wait, void *mark)
@@ -430,6 +432,7 @@ int topic_configs_new(const struct topic_configs_options *o, struct topic_config
         if (!t)
                 return -ENOMEM;
         t->o = *o;
+        zk_batcher_init(&t->reads, o->zk, o->loop);
         t->last_seen = NOTHING_SEEN;
         t->known = map_new();
         if (!t->known)

@@ -10,6 +10,9 @@
 #include "base/loop.h"
 #include "base/util.h"
 
+/* The lease and the controller share the session with bulk reads, and wait behind one batch of this size. */
+#define ZK_READ_BATCH 100
+
 struct zk;
 
 enum zk_event { ZK_CONNECTED, ZK_DISCONNECTED, ZK_EXPIRED, ZK_AUTH_FAILED };

@@ -11,7 +11,6 @@
 #define SESSION_TIMEOUT_MS 10000
 #define PATH_SIZE          1024
 #define MAX_MULTI          16
-#define READ_BATCH         100 /* the lease and the controller share the session, and wait behind one batch */
 
 struct zk_admin {
         struct zk *zk;
@@ -270,7 +269,7 @@ int zk_admin_get_all(struct zk_admin *z, const char *const *paths, size_t n, str
                 if (r == 0)
                         r = zk_get(z->zk, z->loop, path, NULL, on_read, &reads[i]);
                 c.open += r == 0;
-                if (c.open == READ_BATCH)
+                if (c.open == ZK_READ_BATCH)
                         r = call_wait(&c);
                 r = r == -EPERM ? 0 : r;
         }
