@@ -58,8 +58,7 @@ struct stop_request {
         bool queues;                /* the client is waiting, and polls steadily enough to keep a place */
         bool renew_only;            /* a poll after the verdict, which must not start a drain */
         bool is_stalled, only_dead; /* see struct exit_terms */
-        bool awaits_records_check;  /* the client has evidence for an exit that committed records would close
-                                     */
+        bool awaits_records_check;  /* the client has evidence for an exit that records at risk close */
 };
 
 /* A request that only names a drain. */

@@ -18,8 +18,7 @@ enum finding_result {
 struct finding {
         char name[32], message[768], fix[512];
         enum finding_result result;
-        bool is_outage; /* it has failed because other nodes are down, which no setting of this host changes
-                         */
+        bool is_outage; /* it has failed only because other nodes are down */
 };
 
 struct findings {

@@ -183,10 +183,8 @@ const struct config_row sidecar_config_rows[] = {
          .reloadable = true,
          .help = "While a stop would take a partition offline or below min.insync.replicas, and waiting can "
                  "help: wait (move what can move shortly before the deadline), refuse (fail immediately, "
-                 "except "
-                 "under deadline.policy block) or force (do not wait). With Kafka, refuse also fails if a "
-                 "replicated partition has too few "
-                 "replicas for any stop to be safe."},
+                 "except under deadline.policy block) or force (do not wait). With Kafka, refuse also fails "
+                 "if a replicated partition has too few replicas for any stop to be safe."},
         {"short.deadline", CONFIG_DURATION_MS, AT(limits.short_deadline_ms), "30s", .max = DAY_MS,
          .reloadable = true,
          .help = "With a deadline of at most this, unsafe.policy wait moves what it can immediately and "

@@ -93,8 +93,8 @@ struct admission {
         enum stop_gap drain_gap; /* during ADMISSION_CLAIM_TURN */
         enum stop_gap gap;       /* of ADMISSION_CLEARED */
         enum wait_exit exit;     /* the same */
-        struct evidence evidence_before,
-                evidence_after;      /* of the pod's wait, around this admission's observation */
+        /* Of the pod's wait, around this admission's observation. */
+        struct evidence evidence_before, evidence_after;
         struct reason why;           /* with every outcome but ADMISSION_FOREIGN */
         struct gate_verdict verdict; /* of a sidecar's gate, whose codes and warnings are released */
 };

@@ -5,8 +5,8 @@
 
 #include "base/json_get.h"
 #include "cli/common/kafka_user.h"
-#include "host/client_core.h"
 #include "cli/protect/unprivileged.h"
+#include "host/client_core.h"
 #include "host/model.h"
 #include "host/server_expand.h"
 

@@ -11,9 +11,9 @@
 #include "base/text.h"
 #include "cli/common/admin_ask.h"
 #include "cli/common/kafka_user.h"
-#include "host/client_core.h"
 #include "cli/protect/trial_core.h"
 #include "cli/protect/unprivileged.h"
+#include "host/client_core.h"
 #include "host/stop_commands_core.h"
 #include "host/unit_files.h"
 

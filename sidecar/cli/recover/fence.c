@@ -89,10 +89,10 @@ static int write_lineage(struct fence *f, const struct source *s, const struct b
                                    backup_content_digest(s->from ? &s->from->backup : s->in->present));
         else if (r == 0)
                 r = lineage_extend(&l, writer);
-        return r
-                       ?: backup_write_lineage(
-                                  f->zk, &(struct backup_marks){.lineage = l,
-                                                                .lineage_version = marks->lineage_version});
+        if (r < 0)
+                return r;
+        return backup_write_lineage(
+                f->zk, &(struct backup_marks){.lineage = l, .lineage_version = marks->lineage_version});
 }
 
 int fence_complete(struct fence *f, const struct source *s, const struct backup_marks *marks)

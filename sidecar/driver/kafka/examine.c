@@ -110,9 +110,8 @@ static void examine_brokers(struct exam *e, struct finding *f)
         /* A gate's one address is a Service, behind which are all brokers. */
         if (e->k->n_configured == 1 && registered > 1 && !e->k->client.is_gate)
                 conclude(f, WARNING, "add other brokers to bootstrap.servers",
-                         "all %d online brokers respond, but only one is configured, so a stop may be unable "
-                         "to "
-                         "reach the cluster while that one is down",
+                         "all %d online brokers respond, but only one is configured, so a stop may be "
+                         "unable to reach the cluster while that one is down",
                          registered);
         else
                 conclude(f, OK, "", "all %d online brokers respond", registered);

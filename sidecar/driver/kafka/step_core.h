@@ -41,10 +41,8 @@ enum step_action {
         STEP_VERIFY,  /* test the settings of the slot's topic */
         STEP_CREATE,  /* create the slot's topic */
         STEP_REPAIR,  /* reassign the slot's topic to `slot_replicas` */
-        STEP_ASSESS,  /* fill `own`, `may_elect_others` and the settings; clear `responds` if the node is
-                       * silent
-                       */
-        STEP_CONFIRM, /* clear `responds` and `caught_up` of nodes that give no new sign of life */
+        STEP_ASSESS,  /* fill `own`, `may_elect_others` and the settings; clear a silent node's `contact` */
+        STEP_CONFIRM, /* clear `contact` and `caught_up` of nodes that give no new sign of life */
         STEP_COMPARE, /* set `records_owed` and `records_unreplicated` */
         STEP_MAY_ALTER,
         STEP_REASSIGNMENTS,   /* add them to the view */

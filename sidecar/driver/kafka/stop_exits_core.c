@@ -37,7 +37,7 @@ static struct exit_observation observe_cure(const struct step *s, const struct s
         return (struct exit_observation){
                 .exit = exit,
                 /* Peers that only time out may still replicate over their old connections. The other evidence
-                   is Kafka's metadata. */
+                 * is Kafka's metadata. */
                 .has_witness =
                         !is_isolated || (!s->client->is_gate && stall_has_no_route(s->view, s->broker)),
                 .starts_outage = !is_isolated && stall_is_sound(s->view, s->broker),

@@ -9,10 +9,10 @@
 #include "base/map.h"
 #include "driver/kafka/kafka.h"
 
-#define PATIENCE_MS                                                                                          \
-        500 /* followers that keep up need far less, and the client's next poll would take longer */
-#define PAUSE_MS 10
-#define KEY_SIZE 272
+/* Followers that keep up need far less, and the client's next poll would take longer. */
+#define PATIENCE_MS 500
+#define PAUSE_MS    10
+#define KEY_SIZE    272
 
 /* The log ends of one broker's partitions. */
 struct marks {
