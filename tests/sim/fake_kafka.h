@@ -54,10 +54,8 @@ struct fake_kafka {
 
 struct fake_client {
         int32_t node;
-        int32_t packed[FAKE_PARTITIONS][sizeof(struct snapshot_partition) / sizeof(int32_t) + FAKE_REPLICAS +
-                                        FAKE_REPLICAS + FAKE_REPLICAS];
-        int64_t skew_ms;  /* of its wall clock */
         uint8_t blind_to; /* a bit per node that serves, but that this client cannot reach */
+        int64_t skew_ms;  /* of its wall clock */
         struct step_client memory;
         struct driver_request request;
         struct stop_request ask;
@@ -71,6 +69,8 @@ struct fake_client {
         struct kafka_topic topics[FAKE_PARTITIONS];
         struct kafka_partition partitions[FAKE_PARTITIONS];
         struct replica_order saved[FAKE_ORDERS];
+        int32_t packed[FAKE_PARTITIONS][sizeof(struct snapshot_partition) / sizeof(int32_t) + FAKE_REPLICAS +
+                                        FAKE_REPLICAS + FAKE_REPLICAS];
 };
 
 void fake_init(struct fake_kafka *k, enum fake_layout layout);
