@@ -11,6 +11,7 @@ import cluster as c
 import kafka_wire as k
 from harness import PATIENT, ClusterCase, Load
 from kafka_link import Link
+from kafka_load import KafkaLoad
 
 
 class FailedDisk(ClusterCase):
@@ -172,7 +173,8 @@ class FailedDisk(ClusterCase):
         """Nothing here can be served: the broker leaves the cluster, so that others lead at once, and ends as a failed
         service, which whoever watches it sees. It does not start on that disk, and says why."""
         self.place("all", [[2, 1, 3], [1, 2, 3], [2, 3, 1], [3, 2, 1]])
-        with Load(self.cluster, "all", partitions=4, rate=1000) as load:
+        # A broker that has exited cannot reset an old librdkafka that stale metadata has sent back to it.
+        with KafkaLoad(self.cluster, "all", partitions=4, rate=1000) as load:
             self.fault.write_text(f"{self.victim.dir}/data")  # one, or both that another test has made
             self.assertEqual(self.wait_ended(), 1)
             self.assertTrue(c.wait_for("others lead", lambda: self.without_victim("all")))
