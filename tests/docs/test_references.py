@@ -81,7 +81,8 @@ class References(unittest.TestCase):
         self.assertLessEqual(len(" ".join([section, *decisions]).split()), 1000)
 
     def test_the_manual_stays_short(self):
-        self.assertLessEqual(sum(len(text.split()) for name, text in pages().items() if name.startswith("docs/")), 65500)
+        manual = " ".join(text for name, text in pages().items() if name.startswith("docs/"))
+        self.assertLessEqual(len(manual.split()), 65500)
 
     def test_the_pages_for_a_first_maintenance_stay_short(self):
         for name in "kafka.md", "kubernetes-gate.md":
