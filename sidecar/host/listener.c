@@ -10,7 +10,14 @@
 
 #include "base/util.h"
 
-#define TCP_LISTEN "0A"
+#define TCP_ESTABLISHED "01"
+#define TCP_LISTEN      "0A"
+#define ROWS_MAX        256
+
+/* Of /proc/net/tcp or tcp6, see proc(5). Each end is "ADDRESS:PORT" in hexadecimal. */
+struct row {
+        char local[38], remote[38];
+};
 
 static bool has_descriptor(int64_t pid, const char *inode)
 {
@@ -32,11 +39,11 @@ static bool has_descriptor(int64_t pid, const char *inode)
         return found;
 }
 
-/* @hex: one or four 32-bit words of an address, each printed in the host's byte order. */
-static struct listener_socket parse_socket(const char *hex, const char *port)
+/* The address in @hex has one or four 32-bit words, each printed in the host's byte order. */
+static struct listener_socket parse_socket(const char *hex)
 {
-        struct listener_socket ret = {.port = (uint16_t)strtoul(port, NULL, 16)};
-        size_t n = MIN(strlen(hex) / 8, (size_t)4);
+        size_t len = strcspn(hex, ":"), n = MIN(len / 8, (size_t)4);
+        struct listener_socket ret = {.port = hex[len] ? (uint16_t)strtoul(hex + len + 1, NULL, 16) : 0};
         uint32_t words[4] = {0}, any = 0;
 
         for (size_t i = 0; i < n; i++) {
@@ -53,30 +60,41 @@ static struct listener_socket parse_socket(const char *hex, const char *port)
         return ret;
 }
 
-/* @table: a file in the format of /proc/net/tcp, see proc(5). Returns the new number of sockets. */
-static size_t add_sockets(int64_t pid, const char *table, struct listener_socket *sockets, size_t n)
+/* Adds the process's sockets in the state @wanted to the @n in @rows. Returns their new number. */
+static size_t add_rows(int64_t pid, const char *table, const char *wanted, struct row rows[ROWS_MAX],
+                       size_t n)
 {
-        char path[64], line[512], hex[33], port[5], state[3], inode[21];
+        char path[64], line[512], state[3], inode[21];
         FILE *f;
 
         (void)snprintf(path, sizeof(path), "/proc/%" PRId64 "/net/%s", pid, table);
         f = fopen(path, "re");
         if (!f)
                 return n;
-        while (n < LISTENER_SOCKETS_MAX && fgets(line, sizeof(line), f)) {
-                int fields = sscanf(line, "%*s %32[^:]:%4s %*s %2s %*s %*s %*s %*s %*s %20s", hex, port,
-                                    state, inode);
+        while (n < ROWS_MAX && fgets(line, sizeof(line), f)) {
+                int fields = sscanf(line, "%*s %37s %37s %2s %*s %*s %*s %*s %*s %20s", rows[n].local,
+                                    rows[n].remote, state, inode);
 
-                if (fields == 4 && strcmp(state, TCP_LISTEN) == 0 && has_descriptor(pid, inode))
-                        sockets[n++] = parse_socket(hex, port);
+                n += fields == 4 && strcmp(state, wanted) == 0 && has_descriptor(pid, inode);
         }
         (void)fclose(f);
         return n;
 }
 
+static size_t read_rows(int64_t pid, const char *state, struct row ret[ROWS_MAX])
+{
+        return pid > 0 ? add_rows(pid, "tcp6", state, ret, add_rows(pid, "tcp", state, ret, 0)) : 0;
+}
+
 size_t listener_sockets(int64_t pid, struct listener_socket ret[LISTENER_SOCKETS_MAX])
 {
-        return pid > 0 ? add_sockets(pid, "tcp6", ret, add_sockets(pid, "tcp", ret, 0)) : 0;
+        struct row rows[ROWS_MAX];
+        size_t n = read_rows(pid, TCP_LISTEN, rows);
+
+        n = MIN(n, (size_t)LISTENER_SOCKETS_MAX);
+        for (size_t i = 0; i < n; i++)
+                ret[i] = parse_socket(rows[i].local);
+        return n;
 }
 
 bool listener_is_open(int64_t pid)
@@ -84,4 +102,27 @@ bool listener_is_open(int64_t pid)
         struct listener_socket sockets[LISTENER_SOCKETS_MAX];
 
         return listener_sockets(pid, sockets) > 0;
+}
+
+bool listener_only_accepts(int64_t pid)
+{
+        struct listener_socket sockets[LISTENER_SOCKETS_MAX];
+        struct row rows[ROWS_MAX];
+        size_t n_sockets = listener_sockets(pid, sockets), n = read_rows(pid, TCP_ESTABLISHED, rows);
+
+        /* Its sockets are hidden, or some were not read. */
+        if (n_sockets == 0 || n == ROWS_MAX)
+                return false;
+        for (size_t i = 0; i < n; i++) {
+                uint16_t port = parse_socket(rows[i].local).port;
+                bool is_accepted = false, leads_to_itself = false;
+
+                for (size_t j = 0; j < n_sockets; j++)
+                        is_accepted |= sockets[j].port == port;
+                for (size_t j = 0; j < n; j++)
+                        leads_to_itself |= strcmp(rows[j].local, rows[i].remote) == 0;
+                if (!is_accepted && !leads_to_itself)
+                        return false;
+        }
+        return true;
 }

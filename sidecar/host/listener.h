@@ -18,3 +18,5 @@ struct listener_socket {
 size_t listener_sockets(int64_t pid, struct listener_socket ret[LISTENER_SOCKETS_MAX]);
 /* Whether the process is known to have a listening TCP socket. */
 bool listener_is_open(int64_t pid);
+/* Whether the process is known to have opened no TCP connection, except to itself. */
+bool listener_only_accepts(int64_t pid);

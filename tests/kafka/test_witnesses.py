@@ -273,13 +273,14 @@ class ThreeControllers(WitnessCase):
     def test_without_a_broker_only_a_controller_without_a_quorum_stops(self):
         self.cluster[1].kill()
         stops = {i: self.begin_stop(i) for i in (11, 12, 13)}
-        for i in stops:
-            self.wait_status(i, "closed_exit", "is active, but no broker can check this stop")
-        self.assert_keeps_waiting(stops[11])
+        reports = [self.wait_status(i, "closed_exit", "is active, but no broker can check this stop") for i in stops]
+        # A follower keeps naming its leader after that has died.
+        follower = next(i for i in stops if f"controller {i} is active" not in reports[-1])
+        self.assert_keeps_waiting(stops[follower])
         self.assertEqual([stop.poll() for stop in stops.values()], [None] * 3)
-        for i in (12, 13):
+        for i in stops.keys() - {follower}:
             self.cluster[i].kill()
-        self.assertEqual(result_of(stops[11])["wait_exit"], "outside_cluster")
+        self.assertEqual(result_of(stops[follower])["wait_exit"], "outside_cluster")
 
 
 if __name__ == "__main__":

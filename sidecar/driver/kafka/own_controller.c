@@ -26,11 +26,11 @@ static enum contact ask(struct kafka *k, const struct kafka_address *at, int16_t
 
 static struct node_probe report_working(struct kafka *k, int32_t leader)
 {
-        reason_format(
-                &k->reply->why,
-                "controller %" PRId32 " is active, but no broker can check this stop: start a broker, "
-                "correct bootstrap.servers, or declare a shutdown with stepdown drain --cluster-shutdown",
-                leader);
+        reason_format(&k->reply->why,
+                      "this controller reports that controller %" PRId32
+                      " is active, but no broker can check this stop: start a broker, correct "
+                      "bootstrap.servers, or declare a shutdown with stepdown drain --cluster-shutdown",
+                      leader);
         return (struct node_probe){.contact = CONTACT_RESPONDS};
 }
 
@@ -40,7 +40,7 @@ static struct node_probe report_outside(struct kafka *k, const char *why)
         return (struct node_probe){.contact = CONTACT_RESPONDS, .is_outside = true};
 }
 
-static struct node_probe ask_about_quorum(struct kafka *k, const struct kafka_address *at)
+static struct node_probe ask_about_quorum(struct kafka *k, const struct kafka_address *at, int64_t pid)
 {
         const struct describe_cluster_request controllers = {.endpoint_type = ENDPOINT_CONTROLLERS};
         const struct describe_quorum_response_partition *quorum;
@@ -59,9 +59,11 @@ static struct node_probe ask_about_quorum(struct kafka *k, const struct kafka_ad
         if (ask(k, at, KEY_DESCRIBE_CLUSTER, &controllers, &cluster) != CONTACT_RESPONDS ||
             cluster.error_code != KAFKA_NONE)
                 return (struct node_probe){0};
-        if (cluster.controller_id >= 0)
-                return report_working(k, cluster.controller_id);
-        return report_outside(k, "has no quorum");
+        /* Kafka 4 keeps naming the last leader while its pre-votes fail. A follower of a live one has a
+         * connection to it, over which it fetches. */
+        if (cluster.controller_id < 0 || listener_only_accepts(pid))
+                return report_outside(k, "has no quorum");
+        return report_working(k, cluster.controller_id);
 }
 
 static size_t list_voters(struct kafka *k, const struct own_node *own, struct kafka_address ret[VOTERS_MAX])
@@ -93,7 +95,7 @@ struct node_probe kafka_probe_controller(struct kafka *k, const struct own_node 
             own_node_identity(own, &listener, &id, &why) < 0)
                 return (struct node_probe){0};
         kpool_set_identity(k->probe_pool, id);
-        p = ask_about_quorum(k, &at);
+        p = ask_about_quorum(k, &at, own->pid);
         if (p.contact == CONTACT_EXPIRED) {
                 p.is_renewed = own_node_is_renewed(own, &listener);
                 p.has_unrelated_absentee =
