@@ -1,5 +1,6 @@
 """What three systemd hosts live through in a long run. Host 1 is left alone, so that its growth can be measured."""
 
+import json
 import time
 from concurrent.futures import ThreadPoolExecutor, as_completed
 
@@ -74,6 +75,14 @@ class HostLife:
 
         c.wait_for(f"brokers {ids} are in sync", in_sync, PATIENCE_S, 0.5)
 
+    def wait_slot_free(self):
+        """A broker that fails while it still holds the slot keeps it for longer, because its leaders return later."""
+        def is_free():
+            report = self.site.exec(STEADY, "stepdown", "cluster", "--json", check=False).stdout
+            return json.loads(report or "{}").get("slot_holders") == []
+
+        c.wait_for("the drain slot is free", is_free, PATIENCE_S, 0.5)
+
     def systemctl(self, i, *args):
         self.site.hosts("exec", f"h{i}", "systemctl", *args, timeout=2 * PATIENCE_S)
 
@@ -135,11 +144,13 @@ class HostLife:
         self.signal(i, "KILL")
         time.sleep(self.rng.uniform(1, 20))
         self.systemctl(i, "start", self.site.unit)
+        self.wait_slot_free()
 
     def pause(self, i, _other):
         self.signal(i, "STOP")
         time.sleep(self.rng.choice((1, 4, 15)))
         self.signal(i, "CONT")
+        self.wait_slot_free()
 
     def kill_sidecar(self, i, other):
         self.signal(i, "KILL", self.site.measured["sidecar"])
