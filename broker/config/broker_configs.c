@@ -37,7 +37,7 @@ static void end(struct broker_configs *b, int r)
         b->reading = false;
         if (r == -ENOMEM)
                 no_memory_exit("broker settings");
-        if (r < 0 && r != -EOWNERDEAD && r != -ECANCELED) /* those: the next session reads them */
+        if (r < 0 && !zk_session_has_ended(r)) /* the next session reads them */
                 slog_warning("broker-config-unread",
                              "cannot read the dynamic broker configuration; keeping the previous values and "
                              "deleting no records",

@@ -106,11 +106,6 @@ static void wait_done(struct config_wait *w)
         free(w);
 }
 
-static bool ends_session(int r)
-{
-        return r == -EOWNERDEAD || r == -ECANCELED;
-}
-
 /* The unread change may be a longer retention, so the previous settings are no reason to delete either. */
 static void do_without(struct topic_configs *t, const struct config_read *c, int r)
 {
@@ -322,7 +317,7 @@ static void on_change_read(const struct zk_result *res, void *userdata)
                 TAKE_PTR(c);
                 return;
         }
-        if (ends_session(r))
+        if (zk_session_has_ended(r))
                 return;
         if (r == 0)
                 r = znode_config_change_decode(res->data ? res->data : "", res->data_len, &entity);
@@ -392,7 +387,7 @@ static void on_children(const struct zk_result *res, void *userdata)
         int64_t seen = t->last_seen, newest = -1;
         int r = 0;
 
-        if (ends_session(res->r))
+        if (zk_session_has_ended(res->r))
                 return; /* on_session() comes */
         if (res->r < 0) {
                 watch_later(t, res->r);

@@ -27,17 +27,12 @@ struct clock_checker {
 
 static void on_written(const struct zk_result *res, void *userdata);
 
-static bool session_has_ended(const struct zk_result *res)
-{
-        return res->r == -EOWNERDEAD || res->r == -ECANCELED;
-}
-
 static void on_paused(const struct zk_result *res, void *userdata)
 {
         struct clock_checker *c = userdata;
 
-        c->running =
-                !session_has_ended(res) && zk_set(c->zk, c->loop, ZNODE_CLOCK, "", -1, on_written, c) == 0;
+        c->running = !zk_session_has_ended(res->r) &&
+                     zk_set(c->zk, c->loop, ZNODE_CLOCK, "", -1, on_written, c) == 0;
 }
 
 static void pause_for(struct clock_checker *c, int64_t delay_ms)
@@ -47,7 +42,7 @@ static void pause_for(struct clock_checker *c, int64_t delay_ms)
 
 static void on_created(const struct zk_result *res, void *userdata)
 {
-        if (res->r == 0 || res->r == -EEXIST || session_has_ended(res))
+        if (res->r == 0 || res->r == -EEXIST || zk_session_has_ended(res->r))
                 on_paused(res, userdata);
         else
                 pause_for(userdata, RETRY_MS);
@@ -58,7 +53,7 @@ static void on_parent_created(const struct zk_result *res, void *userdata)
 {
         struct clock_checker *c = userdata;
 
-        c->running = !session_has_ended(res) &&
+        c->running = !zk_session_has_ended(res->r) &&
                      zk_create(c->zk, c->loop, ZNODE_CLOCK, "", false, false, on_created, c) == 0;
 }
 
@@ -87,7 +82,7 @@ static void on_written(const struct zk_result *res, void *userdata)
         struct clock_checker *c = userdata;
         int64_t suppressed;
 
-        if (session_has_ended(res)) {
+        if (zk_session_has_ended(res->r)) {
                 c->running = false;
         } else if (res->r == -ENOENT) {
                 c->running = zk_create(c->zk, c->loop, ZNODE_STEPDOWN, "", false, false, on_parent_created,

@@ -45,7 +45,7 @@ static void on_written(const struct zk_result *res, void *userdata)
                 return;
         }
         atomic_store(&d->wanted, true);
-        if (res->r == -EOWNERDEAD || res->r == -ECANCELED)
+        if (zk_session_has_ended(res->r))
                 return;
         /* Perhaps it was written: a second one does no harm. */
         if (zk_delay(d->zk, d->loop, RETRY_MS, on_retry, d) == 0)

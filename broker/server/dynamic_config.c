@@ -114,7 +114,7 @@ static void on_broker_config(int r, const struct broker_dynamic *c, void *userda
         struct server *s = userdata;
         struct broker_dynamic previous = s->dynamic;
         struct topic_config defaults;
-        bool session_ended = r == -EOWNERDEAD || r == -ECANCELED;
+        bool session_ended = zk_session_has_ended(r);
         bool changed;
 
         previous.retention_unknown = previous.unread = true;

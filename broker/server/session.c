@@ -81,7 +81,7 @@ static void on_registered(const struct zk_registration_result *res, void *userda
         struct server *s = userdata;
 
         s->registering = false;
-        if (s->state >= SERVER_STOPPING || res->r == -ECANCELED || res->r == -EOWNERDEAD)
+        if (s->state >= SERVER_STOPPING || zk_session_has_ended(res->r))
                 return; /* an expiry brings its own event */
         if (res->r == -EEXIST || res->r == -EBADMSG || res->r == -EPERM) {
                 server_fail(s,
@@ -174,7 +174,7 @@ static void on_republished(const struct zk_result *res, void *userdata)
         s->registered_min_isr = 0;
         if (res->r == -ECONNRESET || res->r == -ETIMEDOUT)
                 broker_configs_changed(s->broker_configs, NULL);
-        else if (res->r != -EOWNERDEAD && res->r != -ECANCELED)
+        else if (!zk_session_has_ended(res->r))
                 slog_warning(
                         "registration-outdated",
                         "cannot publish the new min.insync.replicas to the controller; restart this broker",
@@ -260,7 +260,7 @@ static void on_cluster_id(const struct zk_result *res, void *userdata)
         struct server *s = userdata;
 
         s->registering = false;
-        if (s->state >= SERVER_STOPPING || res->r == -ECANCELED || res->r == -EOWNERDEAD)
+        if (s->state >= SERVER_STOPPING || zk_session_has_ended(res->r))
                 return;
         if (res->r == -EPERM) {
                 server_fail(s, ACCESS_DENIED, res->r);

@@ -7,6 +7,8 @@
  * session, once expired, is gone: on_event(ZK_EXPIRED) is the last event; zk_reopen() starts a new one. */
 #pragma once
 
+#include <errno.h>
+
 #include "base/loop.h"
 #include "base/util.h"
 
@@ -50,6 +52,13 @@ struct zk_result {
         const struct zk_stat *op_stats; /* multi: stat of each set (else zeroed) */
         size_t n_ops;
 };
+/* Whether the result @r says that the session has expired or was closed, so that a retry in it cannot
+ * succeed. */
+static inline bool zk_session_has_ended(int r)
+{
+        return r == -EOWNERDEAD || r == -ECANCELED;
+}
+
 /* Everything in @res dies when the callback returns. Exactly once an operation. Runs on @loop. */
 typedef void (*zk_fn)(const struct zk_result *res, void *userdata);
 /* One-shot: the node (or its children) changed, or the session went (then r of a re-read says so). Armed only

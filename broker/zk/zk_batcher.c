@@ -52,7 +52,7 @@ static void on_read(const struct zk_result *res, void *userdata)
 {
         cleanup_with(freep) struct batched_read *read = userdata;
         struct zk_batcher *b = read->batcher;
-        bool ends_session = res->r == -EOWNERDEAD || res->r == -ECANCELED;
+        bool ends_session = zk_session_has_ended(res->r);
 
         assert(b->n_open > 0);
         read->fn(res, read->userdata);
