@@ -19,7 +19,7 @@
 
 struct topic_configs {
         struct topic_configs_options o;
-        struct zk_batcher reads;
+        struct zk_batcher reads, refreshes; /* a single topic's read must not wait behind those of all */
         struct map *known; /* topic -> mark_of() its id; or @t: it goes without its settings */
         int64_t last_seen; /* the number of the newest notification; -1: there was none */
         bool paused, retention_unknown;
@@ -86,6 +86,7 @@ static int take(struct topic_configs *t, const char *topic, const struct zk_resu
 /* One read of /config/topics/T, for a prepare or after a change. */
 struct config_read {
         struct topic_configs *owner;
+        struct zk_batcher *batcher;
         struct config_wait *wait; /* NULL: nobody waits */
         struct config_read *next_parked;
         void *mark;
@@ -109,9 +110,11 @@ static void wait_done(struct config_wait *w)
 /* The unread change may be a longer retention, so the previous settings are no reason to delete either. */
 static void do_without(struct topic_configs *t, const struct config_read *c, int r)
 {
-        slog_warning("topic-config-unread",
-                     "cannot read a topic's configuration; deleting and compacting nothing until it is read",
-                     SL_STR("topic", c->topic), SL_ERR(r));
+        if (!zk_session_has_ended(r)) /* the next session reads it */
+                slog_warning("topic-config-unread",
+                             "cannot read a topic's configuration; deleting and compacting nothing until it "
+                             "is read",
+                             SL_STR("topic", c->topic), SL_ERR(r));
         t->o.on_config(c->topic, NULL, t->o.userdata);
         remember(t, c->topic, t); /* read again by the next LeaderAndIsr or session, and when it changes */
 }
@@ -164,10 +167,11 @@ static int ask(struct config_read *c)
         char path[ZNODE_PATH_SIZE];
 
         znode_path_topic_config(c->topic, path);
-        return zk_batcher_get_proven(&c->owner->reads, path, on_read, c);
+        return zk_batcher_get_proven(c->batcher, path, on_read, c);
 }
 
-static void start_read(struct topic_configs *t, const char *topic, struct config_wait *wait, void *mark)
+static void start_read(struct topic_configs *t, struct zk_batcher *batcher, const char *topic,
+                       struct config_wait *wait, void *mark)
 {
         size_t n = strlen(topic) + 1;
         struct config_read *c = malloc(sizeof(*c) + n);
@@ -176,6 +180,7 @@ static void start_read(struct topic_configs *t, const char *topic, struct config
         if (!c)
                 no_memory_exit(WHAT);
         c->owner = t;
+        c->batcher = batcher;
         c->wait = wait;
         c->mark = mark;
         memcpy(c->topic, topic, n);
@@ -202,13 +207,18 @@ int topic_configs_prepare(struct topic_configs *t, const struct api_topic *topic
                                 return -ENOMEM;
                         *w = (struct config_wait){.pending = 1, .fn = fn, .userdata = userdata};
                 }
-                start_read(t, topics[i].name, w, mark);
+                start_read(t, &t->reads, topics[i].name, w, mark);
         }
         if (w)
                 wait_done(w);
         else
                 fn(userdata);
         return 0;
+}
+
+void topic_configs_forget(struct topic_configs *t, const char *topic)
+{
+        (void)map_remove_str(t->known, topic);
 }
 
 /* --- changes --- */
@@ -237,7 +247,7 @@ static void read_known(struct topic_configs *t)
                 char name[256];
 
                 (void)snprintf(name, sizeof(name), "%.*s", (int)len, (const char *)topic);
-                start_read(t, name, NULL, NULL);
+                start_read(t, &t->refreshes, name, NULL, NULL);
         }
 }
 
@@ -285,7 +295,7 @@ static void act_on(struct topic_configs *t, const char *entity)
         if (strncmp(entity, topics, sizeof(topics) - 1) == 0) {
                 entity += sizeof(topics) - 1;
                 if (map_get_str(t->known, entity)) /* else it is read before it is needed */
-                        start_read(t, entity, NULL, NULL);
+                        start_read(t, &t->reads, entity, NULL, NULL);
                 if (t->o.on_topic_change)
                         t->o.on_topic_change(entity, t->o.userdata);
         } else if (strncmp(entity, brokers, sizeof(brokers) - 1) == 0 && t->o.on_broker_change) {
@@ -428,6 +438,7 @@ int topic_configs_new(const struct topic_configs_options *o, struct topic_config
                 return -ENOMEM;
         t->o = *o;
         zk_batcher_init(&t->reads, o->zk, o->loop);
+        zk_batcher_init(&t->refreshes, o->zk, o->loop);
         t->last_seen = NOTHING_SEEN;
         t->known = map_new();
         if (!t->known)

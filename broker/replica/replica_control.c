@@ -457,6 +457,8 @@ static void stop_listed(struct replica_manager *m, const struct stop_replica_req
 int replica_manager_stop_replica(struct replica_manager *m, const struct stop_replica_request *req,
                                  int16_t version, struct arena *a, struct stop_replica_response *ret)
 {
+        size_t n_replicas = map_count(m->partitions); /* only this thread changes the map */
+
         (void)version; /* the arrays of other versions are empty */
         *ret = (struct stop_replica_response){0};
         ret->error_code = check_epochs(m, req->controller_id, req->controller_epoch, req->broker_epoch);
@@ -467,6 +469,9 @@ int replica_manager_stop_replica(struct replica_manager *m, const struct stop_re
         if (!ret->partition_errors.items)
                 return -ENOMEM;
         stop_listed(m, req, ret);
+        /* Control requests run one at a time, so no LeaderAndIsr is about to use one of them. */
+        if (map_count(m->partitions) < n_replicas)
+                replica_drop_unused_configs(m);
         hand_over_said(m);
         return 0;
 }

@@ -27,6 +27,7 @@ struct replica_endpoint {
 struct topic_config {
         int32_t min_isr; /* <= 0: default */
         bool unclean_leader_election;
+        bool is_used; /* only for replica_drop_unused_configs() */
         struct log_config log;
         const char *leader_throttled, *follower_throttled; /* in text; NULL: none */
         char text[];
@@ -137,6 +138,8 @@ void replica_set_aside_foreign(struct replica_manager *m, struct partition *p,
                                const struct partition_assignment *a);
 /* Out of the maps; the log is still there. Control thread. */
 void replica_remove(struct replica_manager *m, struct partition *p);
+/* Drops the configurations of topics without a replica here, and reports each to ops.topic_left. */
+void replica_drop_unused_configs(struct replica_manager *m);
 bool replica_has_unknown_settings(struct replica_manager *m); /* control thread */
 void replica_set_endpoint(struct replica_manager *m, int32_t id, struct wire_str host, int32_t port);
 bool replica_endpoint_of(struct replica_manager *m, int32_t id, struct replica_endpoint *ret);

@@ -91,6 +91,9 @@ struct replica_ops {
         void (*internal_changed)(void *userdata, enum internal_topic topic, int32_t partition);
         /* The metadata cache was updated. Control thread. NULL allowed. */
         void (*metadata_changed)(void *userdata);
+        /* No replica of @topic is left here, and its configuration was dropped. Within a StopReplica
+         * request, with the manager's lock held. NULL allowed. */
+        void (*topic_left)(void *userdata, const char *topic);
         /* Where broker @id listens for other brokers, if LeaderAndIsr's live leaders didn't say. NULL
          * allowed. */
         bool (*broker_endpoint)(void *userdata, int32_t id, char host[METADATA_HOST_SIZE],

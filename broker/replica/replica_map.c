@@ -4,6 +4,7 @@
 
 #include <endian.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -280,6 +281,33 @@ int replica_manager_set_topic_config(struct replica_manager *m, const char *topi
         }
         replica_snapshot_free(&s);
         return 0;
+}
+
+void replica_drop_unused_configs(struct replica_manager *m)
+{
+        const void *name;
+        size_t cursor = 0, len;
+        struct topic_config *c;
+
+        pthread_rwlock_wrlock(&m->map_lock);
+        map_for_each (struct partition, p, m->partitions) {
+                c = map_get_str(m->topic_configs, p->topic);
+                if (c)
+                        c->is_used = true;
+        }
+        while (map_next(m->topic_configs, &cursor, &name, &len, (void **)&c)) {
+                char topic[TOPIC_NAME_SIZE];
+
+                if (c->is_used) {
+                        c->is_used = false;
+                        continue;
+                }
+                (void)snprintf(topic, sizeof(topic), "%.*s", (int)len, (const char *)name);
+                free(map_remove(m->topic_configs, name, len));
+                if (m->ops.topic_left)
+                        m->ops.topic_left(m->ops.userdata, topic);
+        }
+        pthread_rwlock_unlock(&m->map_lock);
 }
 
 bool replica_has_unknown_settings(struct replica_manager *m)

@@ -395,6 +395,13 @@ static int prepare_topics(const struct api_topic *topics, size_t n, void (*fn)(v
         return topic_configs_prepare(s->topic_configs, topics, n, fn, fn_userdata);
 }
 
+static void topic_left(void *userdata, const char *topic)
+{
+        struct server *s = userdata;
+
+        topic_configs_forget(s->topic_configs, topic);
+}
+
 /* --- tables of the above, for startup.c --- */
 
 void server_fill_replica_ops(struct server *s, struct replica_ops *ret)
@@ -407,6 +414,7 @@ void server_fill_replica_ops(struct server *s, struct replica_ops *ret)
                 .all_dirs_failed = all_dirs_failed,
                 .internal_changed = internal_changed,
                 .metadata_changed = metadata_changed,
+                .topic_left = topic_left,
                 .broker_endpoint = broker_endpoint,
                 .state_change = broker_state_change,
         };

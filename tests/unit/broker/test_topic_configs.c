@@ -17,7 +17,7 @@ static struct call {
         zk_watch_fn watch;
         zk_fn fn;
         void *userdata;
-} calls[16];
+} calls[ZK_READ_BATCH + 16];
 static size_t n_calls;
 
 static struct call *add(void)
@@ -428,6 +428,43 @@ static void a_topic_waits_for_defaults_that_are_being_read(void **state)
         tear_down(&f);
 }
 
+static void a_forgotten_topic_is_not_read_until_it_returns(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        set_up(&f);
+        prepare(&f, false);
+        answer(GET, 0, TWO);
+        topic_configs_forget(f.configs, "orders");
+        topic_configs_resume(f.configs, &(struct topic_config){.min_insync_replicas = 3}, false);
+        assert_int_equal(n_calls, 0);
+        prepare(&f, false);
+        answer(GET, -ENOENT, NULL);
+        assert_int_equal(f.min_isr, 3);
+        tear_down(&f);
+}
+
+static void a_new_replica_does_not_wait_behind_a_refresh(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        set_up(&f);
+        prepare(&f, false);
+        answer(GET, 0, TWO);
+        for (int i = 0; i < 2 * ZK_READ_BATCH; i++)
+                topic_configs_resume(f.configs, &(struct topic_config){0}, false);
+        assert_int_equal(n_calls, ZK_READ_BATCH);
+        prepare(&f, true);
+        for (int i = 0; i <= ZK_READ_BATCH; i++)
+                answer(GET, 0, TWO);
+        assert_int_equal(f.ready, 2);
+        for (int i = 0; i < ZK_READ_BATCH; i++)
+                answer(GET, 0, TWO);
+        tear_down(&f);
+}
+
 int main(void)
 {
         static const struct CMUnitTest tests[] = {
@@ -437,6 +474,8 @@ int main(void)
                 cmocka_unit_test(with_settings_that_nobody_understands_nothing_is_deleted),
                 cmocka_unit_test(settings_that_were_mended_are_read_when_they_change),
                 cmocka_unit_test(a_topic_waits_for_defaults_that_are_being_read),
+                cmocka_unit_test(a_forgotten_topic_is_not_read_until_it_returns),
+                cmocka_unit_test(a_new_replica_does_not_wait_behind_a_refresh),
                 cmocka_unit_test(a_new_topic_of_an_old_name_is_read_anew),
                 cmocka_unit_test(another_topic_of_an_old_name_is_known_by_its_id),
                 cmocka_unit_test(a_watch_that_was_not_armed_is_armed_later),
