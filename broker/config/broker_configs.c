@@ -1,8 +1,5 @@
 /* Both znodes are read one after the other whenever one of them may have changed; a change during a reading
- * makes another one.
- *
- * They are also watched. A notification may arrive after the read of a topic that was altered later, whose
- * new settings would then be combined with the old defaults. A watch fires before any such read completes. */
+ * makes another one. */
 #include "config/broker_configs.h"
 
 #include <errno.h>
@@ -20,7 +17,6 @@ struct broker_configs {
         char names[2][16]; /* the later wins */
         size_t at;         /* of the reading under way */
         bool reading, again;
-        bool watched[2];
         struct broker_dynamic building;
 };
 
@@ -104,39 +100,13 @@ static void on_read(const struct zk_result *res, void *userdata)
                 read_next(b);
 }
 
-static void on_changed(const char *path, void *userdata)
-{
-        struct broker_configs *b = userdata;
-        const char *name = strrchr(path, '/') + 1;
-
-        b->watched[strcmp(name, b->names[0]) != 0] = false;
-        /* The end of the session fires it too, and the next ZooKeeper must be checked before it is read. */
-        if (zk_is_connected(b->o.zk))
-                broker_configs_changed(b, name);
-}
-
-static void on_watched(const struct zk_result *res, void *userdata)
-{
-        struct broker_configs *b = userdata;
-
-        if (res->r < 0 && res->r != -ENOENT) {
-                on_read(res, b);
-                return;
-        }
-        b->watched[b->at] = true;
-        read_next(b);
-}
-
 static void read_next(struct broker_configs *b)
 {
         char path[ZNODE_PATH_SIZE];
         int r;
 
         znode_path_broker_config(b->names[b->at], path);
-        if (b->watched[b->at])
-                r = zk_get(b->o.zk, b->o.loop, path, NULL, on_read, b);
-        else
-                r = zk_exists(b->o.zk, b->o.loop, path, on_changed, on_watched, b);
+        r = zk_get(b->o.zk, b->o.loop, path, NULL, on_read, b);
         if (r < 0)
                 end(b, r);
 }

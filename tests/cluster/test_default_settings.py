@@ -7,7 +7,6 @@ import cluster as c
 import kafka_wire as k
 from harness import PATIENT, ClusterCase
 from kafka_link import Link
-from zk_client import ZooKeeperClient
 
 DELETE_TOPICS = 20
 MESSAGE_TOO_LARGE = 10
@@ -69,17 +68,6 @@ class DefaultSettings(ClusterCase):
         self.command("configs", "alter", "moved", "--add-config", "max.message.bytes=4000")
         self.reassign("moved", 1, [2])
         self.await_limit("moved", 4000, partition=1)
-
-    def test_a_topics_change_never_meets_an_older_default(self):
-        self.place("overridden", [[2]], min_isr=1)
-        self.set_default(5000)
-        self.command("configs", "alter", "overridden", "--add-config", "max.message.bytes=6000")
-        self.await_limit("overridden", 6000)
-        # Without a notification, as if it were still on its way when the topic is read.
-        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
-            zk.set("/config/brokers/<default>", b'{"version":1,"config":{"message.max.bytes":"7000"}}')
-        self.command("configs", "alter", "overridden", "--delete-config", "max.message.bytes")
-        self.await_limit("overridden", 7000)
 
 
 if __name__ == "__main__":
