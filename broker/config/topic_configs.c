@@ -373,16 +373,19 @@ static int64_t sequence_of(const char *child)
         return n;
 }
 
-/* No watch was armed. While the notifications are missing or forbidden, only polling finds a change. */
+/* No watch was armed. While the notifications are forbidden, only polling finds a change. Every registration
+ * creates their parent, so if it is missing, ZooKeeper is being erased: its settings are missing too, and the
+ * defaults in their place would delete records. */
 static void watch_later(struct topic_configs *t, int r)
 {
         if (!retryable(r)) {
                 slog_warning("topic-config-unwatched",
                              "cannot watch " ZNODE_CONFIG_CHANGES
-                             "; polling all settings until it exists and is readable",
+                             "; keeping the settings while it is missing, and otherwise polling them",
                              SL_ERR(r));
                 t->last_seen = NOTHING_SEEN;
-                read_everything(t);
+                if (r != -ENOENT)
+                        read_everything(t);
         }
         if (zk_delay(t->o.zk, t->o.loop, retryable(r) ? RETRY_MS : DENIED_MS, on_watch_again, t) < 0)
                 no_memory_exit(WHAT);

@@ -358,6 +358,24 @@ static void settings_are_polled_while_notifications_cannot_be_watched(void **sta
         tear_down(&f);
 }
 
+static void an_erased_zookeeper_leaves_the_settings_as_they_are(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        set_up(&f);
+        prepare(&f, false);
+        answer(GET, 0, TWO);
+        topic_configs_on_session(f.configs);
+        answer(CHILDREN, -ENOENT, NULL);
+        answer(DELAY, 0, NULL);
+        assert_string_equal(f.brokers, "");
+        answer(CHILDREN, 0, NULL);
+        answer(GET, 0, TWO);
+        assert_string_equal(f.brokers, "any ");
+        tear_down(&f);
+}
+
 static void fire(struct fixture *f, struct call *watched, const char *const *children, size_t n)
 {
         (void)f;
@@ -480,6 +498,7 @@ int main(void)
                 cmocka_unit_test(another_topic_of_an_old_name_is_known_by_its_id),
                 cmocka_unit_test(a_watch_that_was_not_armed_is_armed_later),
                 cmocka_unit_test(settings_are_polled_while_notifications_cannot_be_watched),
+                cmocka_unit_test(an_erased_zookeeper_leaves_the_settings_as_they_are),
                 cmocka_unit_test(a_change_is_read_once_and_only_what_it_names),
         };
 
