@@ -261,6 +261,10 @@ static int16_t carry_out(struct replica_manager *m, const struct order *o)
         error = find_or_create(m, o, &p);
         if (error != KAFKA_NONE)
                 return error;
+        /* A log that could not be deleted from a failed directory is found again when its replica returns. An
+         * idle follower writes nothing, so it would join the ISR, and the sound copies could be deleted. */
+        if (partition_check_log(p))
+                replica_check_waiting(p); /* and partition_apply() rejects it */
         /* D9: before the first client is sent away, or it would be sent back here by our Metadata. */
         metadata_cache_lead(m->metadata, o->topic, o->index, o->assignment.leader,
                             o->assignment.leader_epoch);
