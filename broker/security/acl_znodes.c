@@ -1,11 +1,8 @@
 #include "security/acl_znodes.h"
 
 #include "auth/security_settings.h"
-#include "base/clock.h"
 #include "base/slog.h"
 #include "security/records.h"
-
-#define NOTIFICATION_LIFETIME_MS 900000 /* Kafka brokers must have read them by then */
 
 static size_t parent_path(const struct acl *a, char out[RECORD_PATH_SIZE])
 {
@@ -151,23 +148,8 @@ int acls_change(struct zk_admin *z, const struct acl *acl, bool present)
         return record_change(z, &c);
 }
 
-static void purge(struct zk_admin *z, const char *parent)
-{
-        cleanup_with(arena_donep) struct arena a = {0};
-        struct records all;
-        int r = records_read(z, NULL, parent, &a, &all);
-
-        for (size_t i = 0; r == 0 && i < all.n; i++) {
-                char path[RECORD_PATH_SIZE];
-
-                (void)snprintf(path, sizeof(path), "%s/%s", parent, all.names[i]);
-                if (all.values[i].created_ms < clock_real_ms() - NOTIFICATION_LIFETIME_MS)
-                        r = zk_admin_multi(z, &(struct zk_op){ZK_OP_DELETE, path, NULL, -1}, 1);
-        }
-}
-
 void acls_purge_notifications(struct zk_admin *z)
 {
-        purge(z, ZNODE_ACL_CHANGES);
-        purge(z, ZNODE_ACL_EXTENDED_CHANGES);
+        records_purge_notifications(z, ZNODE_ACL_CHANGES);
+        records_purge_notifications(z, ZNODE_ACL_EXTENDED_CHANGES);
 }

@@ -35,3 +35,6 @@ int record_change_config(struct zk_admin *z, struct record_change c) must_check;
 json_t *record_parse_config(const struct zk_value *v);
 /* Kafka's error code and a message for a result of these calls. */
 int16_t record_error(int r, struct wire_str *ret_message);
+/* Deletes expired notifications under @parent, and reads only one of the others. The next call continues
+ * after an error or a large backlog. */
+void records_purge_notifications(struct zk_admin *z, const char *parent);

@@ -7,6 +7,7 @@
 #include "base/slog.h"
 #include "security/acl_znodes.h"
 #include "security/quota_requests.h"
+#include "security/records.h"
 #include "security/users.h"
 #include "zk/znode.h"
 
@@ -240,6 +241,8 @@ static void serve(void *userdata)
         q->done(r < 0 ? NULL : q->response, q->userdata);
         if (r == 0 && changes_acls)
                 acls_purge_notifications(s->admin);
+        if (r == 0 && (q->key == KEY_ALTER_USER_SCRAM_CREDENTIALS || q->key == KEY_ALTER_CLIENT_QUOTAS))
+                records_purge_notifications(s->admin, ZNODE_CONFIG_CHANGES);
 }
 
 void security_store_submit(struct security_request *q)

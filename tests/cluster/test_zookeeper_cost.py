@@ -8,6 +8,7 @@ import unittest
 from kafka.admin import KafkaAdminClient, NewPartitions
 
 import cluster as c
+import wrong_clock
 from harness import PATIENT, ClusterCase
 from kafka_link import Link
 from zk_client import ZooKeeperClient
@@ -97,6 +98,42 @@ class Cost(BackupCase):
         for name in few:
             self.assertLessEqual(min(many[name]), 1.5 * statistics.median(few[name]), (name, few, many))
             self.assertLess(statistics.median(many[name]), 500, (name, many))
+
+
+class Notifications(BackupCase):
+    brokers = 1
+
+    def allow(self, user):
+        self.command("acls", "add", "--principal", f"User:{user}", "--operation", "Read", "--topic", "t")
+        self.await_backups("/kafka-acl/Topic/t", user)
+
+    def limit(self, rate):
+        self.command("configs", "alter", "--user", "u", "--add-config", f"producer_byte_rate={rate}")
+
+    def test_expired_ones_are_deleted_and_the_others_are_not_read(self):
+        broker, clock = self.cluster[1], self.dir / "clock"
+        self.allow("first")
+        self.limit(1000)
+        broker.stop()
+        for _ in range(300):
+            self.zk.create("/kafka-acl-changes/acl_changes_", b"Topic:t", sequential=True)
+        broker.start()
+        self.allow("second")
+        before = broker.metric("stepdown_zk_request_seconds_count")
+        self.allow("third")
+        self.limit(2000)  # which is served after the purge that follows the previous request
+        self.assertLess(broker.metric("stepdown_zk_request_seconds_count") - before, 300)
+        self.assertEqual(len(self.zk.children("/kafka-acl-changes")), 303)
+
+        broker.stop()
+        wrong_clock.set_offset(clock, 1000)
+        broker.env = wrong_clock.environment(clock)
+        broker.start()
+        self.addCleanup(wrong_clock.clean_up_after, broker.pid())
+        self.allow("fourth")
+        self.limit(3000)
+        for parent in ("/kafka-acl-changes", "/config/changes"):
+            c.wait_for(f"{parent} is empty", lambda parent=parent: not self.zk.children(parent))
 
 
 class Completeness(BackupCase):
