@@ -41,6 +41,5 @@ void topic_configs_on_session(struct topic_configs *t);
  * unknown, and is read again with its next call. -ENOMEM: @fn was not called. */
 int topic_configs_prepare(struct topic_configs *t, const struct api_topic *topics, size_t n,
                           void (*fn)(void *userdata), void *userdata) must_check;
-/* Stop following @topic until it is prepared again. Not between a prepare and the creation of its replicas.
- */
+/* Stop following @topic until it is prepared again. Not while a LeaderAndIsr is in progress. */
 void topic_configs_forget(struct topic_configs *t, const char *topic);

@@ -232,16 +232,18 @@ static void serve(void *userdata)
         struct security_request *q = userdata;
         struct security_store *s = q->store;
         bool changes_acls = q->key == KEY_CREATE_ACLS || q->key == KEY_DELETE_ACLS;
+        bool changes_users = q->key == KEY_ALTER_USER_SCRAM_CREDENTIALS;
+        bool changes_quotas = q->key == KEY_ALTER_CLIENT_QUOTAS;
         int r = s->running ? answer(s, q, &scratch, &quotas) : -ECANCELED;
 
         s->acls_stale |= changes_acls;
-        s->users_stale |= q->key == KEY_ALTER_USER_SCRAM_CREDENTIALS;
-        s->quotas_stale |= q->key == KEY_ALTER_CLIENT_QUOTAS;
+        s->users_stale |= changes_users;
+        s->quotas_stale |= changes_quotas;
         refresh(NULL, s); /* a change is in force here before it is acknowledged */
-        q->done(r < 0 ? NULL : q->response, q->userdata);
+        q->done(r < 0 ? NULL : q->response, q->userdata); /* may free @q */
         if (r == 0 && changes_acls)
                 acls_purge_notifications(s->admin);
-        if (r == 0 && (q->key == KEY_ALTER_USER_SCRAM_CREDENTIALS || q->key == KEY_ALTER_CLIENT_QUOTAS))
+        if (r == 0 && (changes_users || changes_quotas))
                 records_purge_notifications(s->admin, ZNODE_CONFIG_CHANGES);
 }
 
