@@ -6,6 +6,7 @@ import time
 
 import cluster as c
 from controller_history import History
+from judge import Placement, is_writable
 from workloads import MIN_ISR
 
 POLL_S = 0.1
@@ -58,10 +59,14 @@ class LoadedCluster:
         """Compare the verdict with ZooKeeper's transaction log instead of trusting the controller."""
         gone = self.admitted | {broker.id}
         self.concurrent += others_stay and len(gone) > 1
-        for path, state in History(self.cluster).states.items():
-            writable = len(set(state["isr"]) - gone) >= MIN_ISR
-            require(state["leader"] != broker.id and (writable or not others_stay),
-                    f"broker {broker.id} is reported as drained, but {path} is {state}")
+        for path, p in self.placements().items():
+            require(is_writable(p, gone) if others_stay else p.leader != broker.id,
+                    f"broker {broker.id} is reported as drained, but {path} is {p}")
+
+    def placements(self):
+        """Unlike Metadata, the log is never stale, so a verdict can be judged before the broker stops."""
+        return {path: Placement(state["leader"], (), state["isr"], MIN_ISR)
+                for path, state in History(self.cluster).states.items()}
 
     def terminate(self, broker):
         status = broker.stop()

@@ -37,24 +37,25 @@ def create_switch():
 class NamespacedBroker(c.Broker):
     def __init__(self, cluster, number):
         super().__init__(cluster, number)
-        self.host = f"{SUBNET}.{number}"
+        self.host, self.port_name = f"{SUBNET}.{cluster.host_offset + number}", f"port{cluster.host_offset + number}"
         # The holder keeps the namespace across broker restarts, and exits when this process closes its input.
         self.holder = subprocess.Popen(["unshare", "--net", "sh", "-c", "echo; exec cat"],
                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.holder.stdout.readline()
         self.launcher = ("nsenter", f"--net=/proc/{self.holder.pid}/ns/net")
-        ip(f"link add name port{number} type veth peer name eth0 netns {self.holder.pid}",
-           f"link set port{number} master switch up")
+        ip(f"link add name {self.port_name} type veth peer name eth0 netns {self.holder.pid}",
+           f"link set {self.port_name} master switch up")
         ip("link set lo up", f"address add {self.host}/24 dev eth0", "link set eth0 up", launcher=self.launcher)
 
     def unplug(self):
-        ip(f"link delete port{self.id}", f"neighbour flush to {self.host}")
+        ip(f"link delete {self.port_name}", f"neighbour flush to {self.host}")
         self.holder.communicate()
 
 
 class NamespacedCluster(c.Cluster):
     broker_class = NamespacedBroker
     zookeeper_host = ZOOKEEPER
+    host_offset = 0  # added to the broker IDs, so that several clusters can share the bridge
 
     def __init__(self, directory, build=None):
         super().__init__(directory, build)
@@ -92,3 +93,26 @@ def blocking(links):
     finally:
         for broker in {broker for broker, _ in links}:
             nft(broker, "delete table ip faults\n")
+
+
+@contextlib.contextmanager
+def slowing(brokers, bytes_per_second):
+    """Limits the responses of each broker to each other one. Packets below 512 bytes, such as probes, do not queue."""
+
+    def tc(broker, *commands):
+        subprocess.run([*broker.launcher, "tc", "-batch", "-"], input="\n".join(commands) + "\n", text=True, check=True)
+
+    for broker in brokers:
+        ip("link set eth0 gso_max_segs 1", launcher=broker.launcher)  # or 64 KiB would pass as one packet
+        commands = ["qdisc add dev eth0 root handle 1: htb",
+                    "filter add dev eth0 parent 1: protocol ip prio 1 u32 match u16 0 0xfe00 at 2 classid 1:"]
+        for i, peer in enumerate(brokers, 1):
+            commands += [f"class add dev eth0 parent 1: classid 1:{i} htb rate {bytes_per_second}bps quantum 1514",
+                         f"filter add dev eth0 parent 1: protocol ip prio 2 u32 match ip dst {peer.host} "
+                         f"match ip sport {broker.settings['kafka']} 0xffff classid 1:{i}"]
+        tc(broker, *commands)
+    try:
+        yield
+    finally:
+        for broker in brokers:
+            tc(broker, "qdisc delete dev eth0 root")

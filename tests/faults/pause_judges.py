@@ -1,85 +1,50 @@
 """The workloads of --pauses: who lost an acks=1 record, and which settings each replica applies."""
 
-import collections
 import contextlib
 import itertools
 import json
-import threading
-from typing import NamedTuple
 
 import cluster as c
+import judge
 import kafka_wire as k
 from kafka_link import Link
 from loaded_cluster import require
-from workloads import REPLICAS, Workload
-
-NO_TIMESTAMP = -1  # retention then uses the time of the file
-
-
-class Origin(NamedTuple):
-    step: int
-    broker: int
+from witnesses import NO_TIMESTAMP, PRODUCE_VERSION, Witnesses
+from workloads import MIN_ISR, REPLICAS, Workload
 
 
 class AttributedAcks(Workload):
-    """Offers acks=1 records for every partition to every broker, like clients with metadata of any age."""
+    """Writes with acks=1. The steps add their stops and failures to `history`, and the judge rules on each loss."""
 
     topic, partitions = "attributed-acks", 6
-    version = 10  # a broker may forward older requests, and would then not be the one that acknowledges
+    clients = None
 
     def __init__(self, cluster: c.Cluster) -> None:
         super().__init__(cluster)
-        self.step, self.numbers, self.stopping = 0, itertools.count(), threading.Event()
-        self.records: list[tuple[int, int, Origin]] = []  # partition, number
-        self.excuses: dict[Origin, str] = {}
-        self.threads: list[threading.Thread] = []
+        self.history = judge.History()
 
     def start(self) -> None:
         self.cluster.create_topic(self.topic, self.partitions, REPLICAS)
-        self.threads = [threading.Thread(target=self.run, args=(b,), daemon=True) for b in self.cluster.brokers]
-        for thread in self.threads:
-            thread.start()
-
-    def offer(self, link: Link, broker: c.Broker) -> None:
-        number = next(self.numbers)
-        batch = k.batch([b"%d" % number], timestamp=NO_TIMESTAMP)
-        body = k.produce_body(self.version, [(self.topic, [(p, batch) for p in range(self.partitions)])], acks=1)
-        responses, _ = k.produce_answer(self.version, link.ask(0, self.version, body))
-        self.records.extend([(p, number, Origin(self.step, broker.id))
-                             for (_, p), [response] in responses.items() if response["error"] == 0])
-
-    def run(self, broker: c.Broker) -> None:
-        while not self.stopping.wait(0.1):
-            with contextlib.suppress(OSError, EOFError), Link(broker) as link:
-                while not self.stopping.wait(0.05):
-                    self.offer(link, broker)
+        self.clients = Witnesses(self.history, self.cluster.brokers, {self.topic: (self.partitions, MIN_ISR)})
+        self.clients.repeat(0.05, self.clients.offer, 1)
 
     def expect_progress(self) -> None:
-        before = len(self.records)
+        before = len(self.history.acknowledged)
         c.wait_for("every partition acknowledges writes",
-                   lambda: len({p for p, _, _ in self.records[before:]}) == self.partitions)
-
-    def excuse(self, broker: c.Broker, why: str) -> None:
-        """Covers only what this broker acknowledges in the current step."""
-        self.excuses.setdefault(Origin(self.step, broker.id), why)
+                   lambda: {w.partition for w in self.history.acknowledged[before:]} == self.clients.partitions)
 
     def verify(self) -> None:
-        self.close()
-        self.acked = len(self.records)
-        for partition in range(self.partitions):  # moves the high watermark past the last record
-            append(self.cluster, self.topic, partition, k.batch([b"-1"], timestamp=NO_TIMESTAMP))
-        found = {tuple(map(int, line.split())) for line in self.read_all("%p %s\n").splitlines()}
-        missing = collections.Counter(origin for p, number, origin in self.records if (p, number) not in found)
-        self.figures.update(self.excuses.values())
-        self.figures["excused"] = sum(missing.pop(origin, 0) for origin in self.excuses)
-        self.lost = missing.total()
-        require(not missing, "acks=1 records are lost without a report: " + ", ".join(
-            f"{n} that broker {origin.broker} acknowledged in step {origin.step}" for origin, n in missing.items()))
+        self.clients.read_back()
+        h = self.history
+        findings, missing = list(judge.lost_records(h)), len(h.lost())
+        self.acked, self.lost = len(h.acknowledged), missing if findings else 0
+        self.figures.update(reported=sum(not stop.is_protected for stop in h.stops), fenced=len(h.failures),
+                            excused=missing - self.lost)
+        require(not findings, "; ".join(finding.text for finding in findings))
 
     def close(self) -> None:
-        self.stopping.set()
-        for thread in self.threads:
-            thread.join()
+        if self.clients:
+            self.clients.close()
 
 
 class Settings(Workload):
@@ -150,7 +115,7 @@ def append(cluster: c.Cluster, topic: str, partition: int, batch: bytes) -> None
     """With acks=all, to whichever broker leads."""
     def accepts(broker: c.Broker) -> bool:
         with contextlib.suppress(OSError, EOFError), Link(broker) as link:
-            return bool(link.produce(topic, batch, AttributedAcks.version, partition=partition)["error"] == 0)
+            return bool(link.produce(topic, batch, PRODUCE_VERSION, partition=partition)["error"] == 0)
         return False
 
     c.wait_for(f"{topic}-{partition} accepts a write", lambda: any(map(accepts, cluster.brokers)))

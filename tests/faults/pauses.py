@@ -22,6 +22,7 @@ import network
 import zk_txnlog
 from ensemble import EnsembleCluster, Server, paused, three_servers
 from faults import Faults
+from judge import Span, Stop
 from loaded_cluster import LoadedCluster, require
 from pause_judges import AttributedAcks, Settings
 from shared_zookeeper import delete_tree
@@ -110,27 +111,24 @@ class Pauses(Faults):
         self.controller = self.cluster.controller()
 
     def run_step(self, name: str, parameters: dict[str, Any]) -> None:
-        self.acks.step += 1
+        self.acks.history.checkpoints.append(time.monotonic())
         self.loaded.expect_identical_replicas()  # so that this step cannot lose a record of the previous one
         offsets = {broker: len(broker.log) for broker in self.cluster.brokers}
         try:
             getattr(self, f"paused_{name}")(self.choose_pause(name, **parameters))
             self.loaded.expect_healthy()
         finally:
-            for broker, offset in offsets.items():
-                self.excuse_fenced(broker, broker.log[offset:])
+            for fenced in {i for broker, offset in offsets.items() for i in self.fenced(broker, broker.log[offset:])}:
+                self.note(f"broker {fenced} was fenced")
+                self.acks.history.failures.append(Span(fenced, self.acks.history.checkpoints[-1], time.monotonic()))
 
-    def excuse_fenced(self, broker: c.Broker, log: str) -> None:
+    def fenced(self, broker: c.Broker, log: str) -> Iterator[int]:
         """A long pause is a failure: the broker loses its session, or the controller sees it step down."""
         for line in log.split("\n")[:-1]:
             if '"event":"zk-session-over"' in line:
-                self.excuse(broker, "fenced", line)
+                yield broker.id
             elif '"event":"broker-stepped-down"' in line:
-                self.excuse(self.cluster[json.loads(line)["broker"]], "fenced", line)
-
-    def excuse(self, broker: c.Broker, why: str, evidence: str) -> None:
-        self.note(f"broker {broker.id} is excused ({why}): {evidence}")
-        self.acks.excuse(broker, why)
+                yield json.loads(line)["broker"]
 
     def choose_pause(self, operation: str, part: str, of: str, seconds: float, begins: str) -> Pause:
         cluster, controller = self.cluster, self.cluster.controller()
@@ -184,19 +182,22 @@ class Pauses(Faults):
         for task in tasks:
             task.result()
 
-    def hook(self, broker: c.Broker, *flags: str, verdict: str = "drained") -> None:
+    def hook(self, broker: c.Broker, *flags: str, verdict: str = "drained") -> dict[str, Any]:
         result, record = self.loaded.run_drain(broker, *flags)
         if record.get("unprotected") is not None:
-            self.excuse(broker, "reported", record["unprotected"])
+            self.note(f"the stop of broker {broker.id} is unprotected: {record['unprotected']}")
         else:
             require(record.get("verdict") == verdict and result.returncode == 0,
                     f"the drain of broker {broker.id} returned {record.get('verdict')} with status "
                     f"{result.returncode}, expected {verdict}: {(result.stdout + result.stderr)[-500:]}")
         self.loaded.verdicts.append(record["verdict"])
+        return record
 
     def stop_unit(self, broker: c.Broker, *flags: str, verdict: str = "drained") -> None:
-        self.hook(broker, "--before-stop", *flags, verdict=verdict)
+        self.acks.history.stops.append(stop := Stop(broker.id, time.monotonic()))
+        stop.record = self.hook(broker, "--before-stop", *flags, verdict=verdict)
         self.loaded.terminate(broker)
+        stop.exited = time.monotonic()
 
     def command(self, *arguments: object) -> None:
         """An operator repeats a command that a pause has made fail."""

@@ -10,7 +10,7 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "soak"))
 import cluster as c
 import network
 from harness import ClusterCase
-from pause_judges import AttributedAcks, Origin, Settings
+from pause_judges import AttributedAcks, Settings
 
 # Release 0.4.0 loses records in such steps; in the second and third, only with some placements of the leaders.
 SEEDS = {
@@ -37,17 +37,16 @@ class FixedSchedules(unittest.TestCase):
 class Judges(ClusterCase):
     sidecars = False
 
-    def test_an_excuse_covers_only_its_step_and_its_broker(self):
+    def test_a_record_that_cannot_be_read_back_is_detected(self):
         acks = AttributedAcks(self.cluster)
         self.addCleanup(acks.close)
         acks.start()
         acks.expect_progress()
-        acks.excuse(self.cluster[1], "reported")
-        never_written = -2
-        acks.records.extend([(0, never_written, origin) for origin in (Origin(0, 1), Origin(0, 2), Origin(1, 1))])
-        with self.assertRaisesRegex(c.ClusterError, "1 that broker 2 acknowledged in step 0, 1 that broker 1 .* 1$"):
+        never_written = acks.history.acknowledged[0]._replace(number=-2)
+        acks.history.acknowledged.append(never_written)
+        with self.assertRaisesRegex(c.ClusterError, f"^1 records that broker {never_written.broker} acknowledged"):
             acks.verify()
-        self.assertEqual((acks.lost, acks.figures), (2, {"reported": 1, "excused": 1}))
+        self.assertEqual(acks.lost, 1)
 
     def test_a_setting_that_is_described_but_not_applied_is_detected(self):
         settings = Settings(self.cluster)

@@ -83,6 +83,7 @@ DEFERRED = {
     "cluster/test_roll_probe": [],
     "cluster/test_sessions": ["History", "GivesUp"],
     "cluster/test_zookeeper_tls": [],
+    "faults/test_cross": ["Runs.test_every_pair", "Runs.test_twenty_healthy_rolls_are_protected"],
     "faults/test_faults": [
         "FixedSchedules.test_the_other_schedules",
         "FixedSchedules.test_the_other_storage_schedules",
@@ -118,7 +119,8 @@ DEFERRED = {
 # Files, or else directories, that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "hostile/test_floods": 2, "soak/test_soak": 2, "peers": 2, "kafka": 2,
          "kafka/test_streams": 3, "clients": 2, "clients/test_debian": 1, "clients/test_published": 1,
-         "cluster/test_zookeeper_tls": 2, "kafka/test_comparison_tables": 3, "demo": 3, "faults/test_pauses": 2}
+         "cluster/test_zookeeper_tls": 2, "kafka/test_comparison_tables": 3, "demo": 3, "faults/test_pauses": 2,
+         "faults/test_cross": 2}
 
 
 def build(directory, *options, cc="gcc"):

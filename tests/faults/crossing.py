@@ -1,0 +1,383 @@
+"""One run of `cross`: an operation, the state in which it begins, and an event in its middle.
+
+Every run has the same course, and none has an expected outcome: judge.py decides. Fixed times here set how long a
+condition lasts. They never wait for a result.
+"""
+
+import contextlib
+import itertools
+import json
+import random
+import threading
+from time import monotonic as now
+from typing import NamedTuple
+
+import cluster as c
+import judge
+from console import Console, end
+from judge import Span
+from witnesses import Witnesses
+
+OPERATIONS = ("stop", "restart", "drain", "roll", "demote", "decommission", "shutdown")
+STATES = ("healthy", "behind", "dead", "drained", "catching-up", "reassigning")
+EVENTS = ("none", "crash-this", "crash-other", "crash-controller", "expire-this", "expire-other", "expire-controller",
+          "expire-all", "restart-sidecar", "restart-hook")
+
+LINK_BYTES_PER_S = 16000
+BACKLOG_KB = 224  # per partition; followers need longer for it than a session needs to expire
+DWELL_S = 4
+LIMIT_S = 300  # for a cluster that never comes to rest
+
+
+class Case(NamedTuple):
+    operation: str
+    state: str
+    event: str
+    seed: int
+
+    def __str__(self):
+        return ":".join(map(str, self))
+
+
+def pairs(seed, operations=OPERATIONS, states=STATES, events=EVENTS):
+    """The fewest cases in which every value meets every value of the other two lists."""
+    rng = random.Random(seed)
+    lists = [rng.sample(values, len(values)) for values in (operations, states, events)]
+    short, middle, long = sorted(range(3), key=lambda i: len(lists[i]))
+    rows = [{long: i, middle: j, short: (i + j) % len(lists[short])}
+            for i in range(len(lists[long])) for j in range(len(lists[middle]))]
+    return [Case(*(lists[i][row[i]] for i in range(3)), seed) for row in rows]
+
+
+def further(seed, count, *lists):
+    """Cases whose triples pairs() leaves out. If those run out, all triples follow with other seeds."""
+    rng, triples = random.Random(seed), list(itertools.product(*lists))
+    cases = (Case(*triple, s) for s in itertools.count(seed) for triple in rng.sample(triples, len(triples)))
+    covered = set(pairs(seed, *lists))
+    return list(itertools.islice((case for case in cases if case not in covered), count))
+
+
+class Crossing:
+    def __init__(self, case, rig, directory):
+        self.case, self.rig, self.dir = case, rig, directory
+        self.history = judge.History(is_healthy=(case.state, case.event) == ("healthy", "none"),
+                                     patience_s=rig.patience_s)
+        self.slowdowns = contextlib.ExitStack()
+        self.event_over, self.repairing = threading.Event(), threading.Event()
+        self.undo, self.retired, self.missed = [], set(), False
+        self.brokers = self.console = self.clients = self.this = self.other = self.third = None
+
+    def choose(self, question, options):
+        """Each choice depends only on the case, not on the order in which threads make them."""
+        return random.Random(f"{self.case} {question}").choice(options)
+
+    def settle(self, what, condition):
+        """Waits for the condition, or until the judge has seen enough."""
+        def outcome():
+            return "met" if condition() else self.history.calm_for(now()) > self.history.patience_s + DWELL_S
+
+        if self.console.watch(LIMIT_S, outcome) != "met":
+            raise c.ClusterError(f"gave up waiting until {what}")
+
+    def require(self, broker, *arguments):
+        status, output = self.console.run(broker, *arguments)
+        if status:
+            raise c.ClusterError(f"stepdown {arguments[0]} failed: {output}")
+
+    def is_in_sync(self, since):
+        view = self.history.views[-1]
+        return view.time > since and all(set(p.isr) == set(p.replicas) for p in view.partitions.values())
+
+    def wait_whole(self):
+        began = now()
+        self.settle("every replica is in sync", lambda: self.history.down(now()) <= self.retired
+                    and self.history.written(began) == self.clients.partitions and self.is_in_sync(began))
+
+    def cast(self):
+        """`this` is the subject of the operation, `other` that of an event, and `third` that of the state."""
+        controller = self.rig.controller()
+        first, *rest = [b for b in self.brokers if b is not controller]
+        self.this, self.other, self.third = self.choose("roles", [
+            (first, rest[0], controller), (first, rest[0], controller), (controller, first, rest[0])])
+        if self.case.event.endswith("controller") and self.third is controller:
+            self.other, self.third = self.third, self.other
+        self.console.note(f"this {self.this.id}, other {self.other.id}, third {self.third.id}, "
+                          f"controller {controller.id}")
+
+    def create_topics(self):
+        ids = list(dict.fromkeys(b.id for b in (self.this, self.other, self.third, *self.brokers)))
+        # Few partitions have two replicas. Otherwise one of them would block every stop, and hide the other rules.
+        topics = {"one": ([[self.choose("one", ids)]], 1),
+                  "two": ([self.choose("two", list(itertools.permutations(ids, 2)))], 1),
+                  "three": ([(ids * 2)[i:i + 3] for i in range(len(ids))], 2)}
+        for topic, (rows, min_isr) in topics.items():
+            self.require(self.this, "topics", "create", topic, "--replica-assignment-list",
+                         ",".join(":".join(map(str, row)) for row in rows),
+                         "--config", f"min.insync.replicas={min_isr}")
+        return {topic: (len(rows), min_isr) for topic, (rows, min_isr) in topics.items()}
+
+    # --- states ---
+
+    def slow_down(self):
+        self.history.slowdowns.append(Span(None, now()))
+        self.slowdowns.callback(end, self.history.slowdowns, None)
+        self.slowdowns.enter_context(self.rig.slow_links(LINK_BYTES_PER_S))
+
+    def state_healthy(self):
+        pass
+
+    def state_behind(self):
+        self.slow_down()
+        self.clients.burst(BACKLOG_KB)
+
+    def state_dead(self):
+        self.console.crash(self.third)
+        self.expect_service()
+        self.slow_down()
+
+    def state_drained(self):
+        self.drain(self.choose("drained", (self.this, self.third)))
+        self.slow_down()
+
+    def state_catching_up(self):
+        broker = self.choose("catching up", (self.this, self.third, self.third))
+        self.console.crash(broker)
+        self.expect_service()
+        self.clients.burst(BACKLOG_KB)
+        self.expect_service()
+        self.slow_down()
+        self.console.start(broker)
+
+    def state_reassigning(self):
+        self.clients.burst(BACKLOG_KB)
+        self.expect_service()
+        rows = []
+        for (topic, number), p in self.history.views[-1].partitions.items():
+            if len(replicas := list(p.replicas)) > 1:
+                spare = next(b.id for b in self.brokers if b.id not in replicas)
+                replicas[self.choose(f"move {topic} {number}", range(len(replicas)))] = spare
+                rows.append({"topic": topic, "partition": number, "replicas": replicas})
+        (self.dir / "plan.json").write_text(json.dumps({"version": 1, "partitions": rows}))
+        self.slow_down()
+        self.require(self.this, "reassign", "--execute", "--throttle", LINK_BYTES_PER_S,
+                     "--reassignment-json-file", self.dir / "plan.json")
+        self.slowdowns.callback(self.lift_throttle)
+
+    def lift_throttle(self):
+        """A broker that is down keeps its rate, at which the copy ends within the judge's patience."""
+        rates = ",".join(f"{side}.replication.throttled.rate={10**9}" for side in ("leader", "follower"))
+        for broker in (b for b in self.brokers if b.running()):
+            self.console.query(broker, "configs", "alter", "--broker", broker.id, "--add-config", rates, "--timeout", 5)
+
+    # --- operations ---
+
+    def insist(self, broker, *arguments):
+        """A command may decline while something is wrong. Once all is repaired, it must work as it has advised."""
+        status, output = self.console.run(broker, *arguments)
+        if status:
+            self.console.watch(LIMIT_S, self.repairing.is_set)
+            self.wait_whole()
+            status, _ = self.console.run(broker, *arguments, *["--resume"] * ("--resume" in output), is_way_out=True)
+        return status == 0
+
+    def drain(self, broker):
+        process = broker.process
+        if self.insist(broker, "drain", "--wait") and process.poll() is None:
+            self.history.drains.append(Span(broker.id, now()))
+        self.undo.append((self.history.drains, broker, ["drain"]))
+
+    def operation_stop(self):
+        self.console.stop(self.this)
+
+    def operation_restart(self):
+        self.console.restart(self.this)
+
+    def operation_drain(self):
+        self.drain(self.this)
+
+    def operation_demote(self):
+        if self.insist(self.this, "demote", self.this.id):
+            self.history.demotions.append(Span(self.this.id, now()))
+        self.undo.append((self.history.demotions, self.this, ["demote", self.this.id]))
+
+    def operation_roll(self):
+        """A roll takes the controller last, so it needs a roll of its own to be first."""
+        others = [b for b in self.brokers if b is not self.this]
+        jobs = [word for job in ("restart", "stop", "start")
+                for word in (f"--{job}", self.console.systemctl(job, "{broker}"))]
+        for brokers in ([self.this], others) if self.this is self.rig.controller() else (self.brokers,):
+            (self.dir / "roll.json").unlink(missing_ok=True)
+            self.insist(self.this, "roll", "--brokers", ",".join(str(b.id) for b in brokers), "--host-command", "sh -c",
+                        "--state", self.dir / "roll.json", *jobs,
+                        "--verdict", f"cat {self.this.dir.parent}/b{{broker}}/last-stop.json")
+
+    def operation_decommission(self):
+        if self.insist(self.this, "decommission", self.this.id,
+                       "--stop-command", self.console.systemctl("stop", self.this.id)):
+            self.retired.add(self.this.id)
+
+    def operation_shutdown(self):
+        """The last broker starts only with the repairs."""
+        self.history.shutdowns.append(Span(None, now()))
+        self.console.run(self.this, "drain", "--cluster-shutdown")
+        self.console.has_declared_shutdown = True
+        self.console.stop(self.this)
+        self.console.watch(LIMIT_S, self.event_over.is_set)
+        order = list(dict.fromkeys((self.this, self.other, self.third, *self.brokers)))
+        for broker in order[1:]:
+            self.console.stop(broker)
+        for broker in self.choose("starts", list(itertools.permutations(order)))[:-1]:
+            self.console.start(broker)
+
+    # --- events ---
+
+    def wait_for_the_middle(self, operation):
+        """The event comes at the latest between a stop's verdict and its SIGTERM, which waits for it."""
+        def is_late():
+            return operation.done() or any(stop.status is not None for stop in self.history.stops)
+
+        def is_draining():
+            return self.console.drain_state(self.this) not in (None, "idle", "none")
+
+        if self.case.operation not in ("demote", "decommission"):
+            for seconds in (0.01 * 2**i for i in range(9)):
+                if self.console.watch(seconds, is_late, min(seconds, 0.2)):
+                    break
+                if is_draining():
+                    if self.case.operation == "roll":
+                        self.console.drains_seen[self.this] = now()
+                    break
+        is_quick = self.case.state == "healthy" or self.case.event == "restart-hook"
+        self.console.watch(self.choose("moment", (0, 0.02, 0.1) if is_quick else (0.1, 0.5, 2)), is_late, 0.02)
+
+    def victims(self, whom):
+        if whom == "controller":
+            return [self.rig.controller()]
+        return [b for b in {"this": [self.this], "other": [self.other], "all": self.brokers}[whom] if b.running()]
+
+    def event_crash(self, whom):
+        for broker in self.victims(whom):
+            self.console.crash(broker)
+            self.console.may_terminate.set()
+            if self.choose("Restart=on-failure", (True, False)):
+                self.console.watch(2)
+                self.settle("the crashed broker starts", self.console.background(self.console.start, broker).done)
+
+    def event_expire(self, whom):
+        brokers = self.victims(whom)
+        with self.console.failing(brokers, "expiry"), self.rig.cut_off(brokers):
+            self.console.may_terminate.set()
+            self.rig.wait_missed(brokers)
+            self.console.watch(1)
+            if not judge.brokers_at(self.history.shutdowns, now()):
+                self.clients.burst(BACKLOG_KB // 7)  # a busy cluster moves on meanwhile
+
+    def event_restart(self, what):
+        if what == "sidecar":
+            self.console.restart_sidecar(self.this)
+        else:
+            self.missed = not self.console.interrupt()
+
+    # --- the course of a run ---
+
+    def expect_service(self):
+        h, began = self.history, now()
+
+        def serves():
+            view = h.views[-1]
+            return len(h.down(now())) == len(self.brokers) or (
+                view.time > began and not judge.unserved(h, view, began) and not judge.wrongly_led(h, view))
+
+        self.settle("the running brokers serve what they can", serves)
+
+    def tempt_barred_brokers(self):
+        """An election must give a drained or demoted broker nothing, unless its status reports the drain as lost."""
+        if judge.brokers_at(self.history.drains + self.history.demotions, now()):
+            self.console.watch(DWELL_S)
+            self.console.query(self.this, "preferred-election", "--timeout", "5s")
+            self.console.watch(1)
+        for broker_id in judge.brokers_at(self.history.drains, now()):
+            if self.console.drain_state(self.console.brokers[broker_id]) == "lost":
+                end(self.history.drains, broker_id)
+
+    def repair(self):
+        """Removes every cause for a wait. A broker that its unit is working on is left for the next call."""
+        for broker in self.brokers:
+            unit = self.console.units[broker]
+            has_replicas = any(broker.id in p.replicas for p in self.history.views[-1].partitions.values())
+            if (has_replicas or self.case.operation != "decommission") and unit.acquire(blocking=False):
+                try:
+                    self.console.start(broker)
+                finally:
+                    unit.release()
+        for spans, broker, command in list(self.undo):
+            if not any(s.broker == broker.id and s.exited > now() for s in self.history.stops):
+                self.undo.remove((spans, broker, command))
+                end(spans, broker.id)
+                if broker.running():
+                    self.console.run(broker, *command, "--undo", is_way_out=True)
+        self.repairing.set()
+
+    def conclude(self, task, what):
+        """Ends the task's wait, either by its printed way out or by repairs."""
+        waiting = [stop for stop in self.history.stops if stop.status is None]
+        if waiting and not self.history.is_healthy and self.choose(f"force {what}", (True, False, False)):
+            self.console.take_way_out(waiting[0])
+            self.settle("the forced stop goes ahead", lambda: waiting[0].status is not None)
+        self.settle(f"{what} ends", lambda: task.done() or self.repair())
+        task.result()
+
+    def play(self):
+        console = self.console
+        getattr(self, f"state_{self.case.state.replace('-', '_')}")()
+        operation = console.background(getattr(self, f"operation_{self.case.operation}"))
+        if self.case.event != "none":
+            kind, target = self.case.event.split("-")
+            self.wait_for_the_middle(operation)
+            self.clients.once(self.clients.observe)
+            getattr(self, f"event_{kind}")(target)
+        console.may_terminate.set()
+        self.event_over.set()
+        console.watch(2 * DWELL_S, operation.done)
+        self.slowdowns.close()
+        console.note("the links have their full speed")
+        console.watch(DWELL_S, operation.done)
+        self.tempt_barred_brokers()
+        self.expect_service()
+        self.conclude(operation, "the operation")
+
+        # Whatever the operation has left behind must not spoil the next stop.
+        self.expect_service()
+        if running := [b for b in (self.this, self.other, self.third) if b.running()]:
+            next_stop = console.background(console.stop, self.choose("next", running))
+            console.watch(DWELL_S, next_stop.done)
+            self.conclude(next_stop, "the next stop")
+        self.repair()
+        self.wait_whole()
+
+    def run(self):
+        """Fills the history. Raises ClusterError if the run cannot reach its end."""
+        with contextlib.ExitStack() as stack:
+            stack.callback(self.rig.close)
+            needs_spare = self.case.operation == "decommission" or self.case.state == "reassigning"
+            self.brokers = self.rig.up(3 + needs_spare)
+            stack.callback(self.record_unplanned_expiries)
+            self.console = Console(self.rig, self.brokers, self.history, self.dir)
+            stack.callback(self.console.close)
+            stack.enter_context(self.slowdowns)
+            self.cast()
+            self.clients = clients = Witnesses(self.history, self.brokers, self.create_topics())
+            stack.callback(clients.close)
+            clients.repeat(0.2, clients.offer, 1)
+            clients.repeat(0.5, clients.offer, judge.ALL)
+            clients.repeat(0.7, clients.observe)
+            c.wait_for("the topics are known", lambda: self.history.views)
+            self.wait_whole()
+            self.play()
+            clients.read_back()
+
+    def record_unplanned_expiries(self):
+        for broker, began, ended in self.rig.expiries():
+            if not any(f.broker == broker and f.began < ended and began < f.ended for f in self.history.failures):
+                self.console.note(f"broker {broker} lost its session {now() - ended:.0f} s ago, unplanned")
+                self.history.failures.append(Span(broker, began, ended))

@@ -1,0 +1,267 @@
+"""Judges stops from outside, by what clients, processes, exit statuses and stop records show.
+
+The module is pure and knows no kind of broker: fill in a History, and call judge(). All times are seconds on one
+clock. No rule takes slowness for a fault before the cluster has been left alone for History.patience_s.
+"""
+
+import collections
+import math
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+ALL = -1  # acks
+NO_LEADER = -1
+STALL_S = 4  # any process may stall for a little less, so its knowledge may be this old
+
+Partition = tuple[str, int]
+
+
+class Write(NamedTuple):
+    partition: Partition
+    number: int
+    broker: int  # the one that responded
+    acks: int
+    sent: float
+
+
+class Placement(NamedTuple):
+    leader: int
+    replicas: Collection[int]
+    isr: Collection[int]
+    min_isr: int
+
+
+class View(NamedTuple):
+    """One Metadata response."""
+
+    time: float
+    partitions: dict[Partition, Placement]
+
+
+@dataclass
+class Span:
+    broker: int | None
+    began: float
+    ended: float = math.inf
+
+    def covers(self, time: float) -> bool:
+        return self.began <= time < self.ended
+
+
+@dataclass
+class Command(Span):
+    name: str = "stop"
+    status: int | None = None
+    is_way_out: bool = False  # an earlier message advised it, and any other cause of failure has been removed
+
+
+@dataclass
+class Stop(Command):
+    """It ends when the hook releases the broker."""
+
+    record: dict[str, Any] = field(default_factory=dict)
+    exited: float = math.inf
+    drain_began: float = math.inf  # if a roll drained the broker before the hook ran
+    forced: float = math.inf  # when the operator took the way out
+
+    @property
+    def is_protected(self) -> bool:
+        return self.record.get("unprotected", "no record") is None
+
+
+@dataclass
+class History:
+    acknowledged: list[Write] = field(default_factory=list)
+    rejected: list[Write] = field(default_factory=list)  # with NOT_ENOUGH_REPLICAS
+    found: set[tuple[Partition, int]] | None = None  # what a new consumer read at the end
+    views: list[View] = field(default_factory=list)
+    stops: list[Stop] = field(default_factory=list)
+    commands: list[Command] = field(default_factory=list)
+    absences: list[Span] = field(default_factory=list)  # from a process's exit until the next one serves
+    failures: list[Span] = field(default_factory=list)  # a crash until it is noticed; an expiry until it is over
+    slowdowns: list[Span] = field(default_factory=list)  # slow links and throttles
+    drains: list[Span] = field(default_factory=list)  # while the operator has reason to believe in one
+    demotions: list[Span] = field(default_factory=list)
+    shutdowns: list[Span] = field(default_factory=list)  # from the declaration until a newer process serves
+    checkpoints: list[float] = field(default_factory=list)  # every replica had all earlier records
+    is_healthy: bool = False  # the test has done nothing but planned operations
+    patience_s: float = 45
+
+    def down(self, time: float) -> set[int | None]:
+        return brokers_at(self.absences, time)
+
+    def calm_for(self, time: float) -> float:
+        """For how long nothing had happened to the cluster."""
+        if brokers_at(self.failures + self.slowdowns, time):
+            return 0
+        spans = self.absences + self.failures + self.slowdowns + self.drains + self.stops + self.commands
+        changes = [t for s in spans for t in (s.began, s.ended)] + [stop.forced for stop in self.stops]
+        return time - max((t for t in changes if t <= time), default=time)
+
+    def calm_views(self) -> list[View]:
+        return [view for view in self.views if self.calm_for(view.time) > self.patience_s]
+
+    def written(self, began: float, ended: float = math.inf) -> set[Partition]:
+        return {w.partition for w in self.acknowledged if w.acks == ALL and began <= w.sent <= ended}
+
+    def placement(self, partition: Partition, time: float) -> Placement:
+        return next((v for v in reversed(self.views) if v.time <= time), self.views[0]).partitions[partition]
+
+    def lost(self) -> list[Write]:
+        return [w for w in self.acknowledged if self.found is not None and (w.partition, w.number) not in self.found]
+
+
+class Finding(NamedTuple):
+    rule: str
+    text: str
+
+
+def brokers_at(spans: list[Span], time: float) -> set[int | None]:
+    return {span.broker for span in spans if span.covers(time)}
+
+
+def names(partitions: Collection[Partition]) -> str:
+    return ", ".join(f"{topic}-{number}" for topic, number in sorted(partitions))
+
+
+# --- records ---
+
+
+def has_led(h: History, broker: int | None, partition: Partition, began: float, ended: float) -> bool:
+    return (any(began <= v.time <= ended and v.partitions[partition].leader == broker for v in h.views)
+            or any(began <= w.sent <= ended and (w.broker, w.partition) == (broker, partition) for w in h.acknowledged))
+
+
+def cause_of_loss(h: History, write: Write) -> Span | None:
+    """The failure or the stop that answers for a lost acks=1 record."""
+    copied = min((t for t in h.checkpoints if t > write.sent), default=math.inf)
+    failures = [f for f in h.failures if write.sent <= f.ended and f.began < copied]
+    stops = [s for s in h.stops if write.sent <= s.exited and s.began < copied]
+    own_stop = next((s for s in stops if s.broker == write.broker), None)
+    covered_from = min(own_stop.began, own_stop.drain_began) if own_stop else math.inf
+    # A stop must report its broker's failure during the drain, but cannot know what an earlier one cost.
+    if earlier := [f for f in failures if f.broker == write.broker and f.began < covered_from]:
+        return earlier[0]
+    # A successor may have received the record and then failed. It cannot have if the first leader failed before.
+    handed_over_by = min((f.began for f in failures if f.broker == write.broker), default=math.inf)
+    for other in failures + [s for s in stops if not s.is_protected]:
+        if other.broker != write.broker and has_led(h, other.broker, write.partition, write.sent,
+                                                    min(other.ended, handed_over_by)):
+            return other
+    return own_stop
+
+
+def lost_records(h: History) -> Iterator[Finding]:
+    causes = [(w, None if w.acks == ALL else cause_of_loss(h, w)) for w in h.lost()]
+    for (broker, acks), n in collections.Counter((w.broker, w.acks) for w, cause in causes if not cause).items():
+        yield Finding("unexplained-loss", f"{n} records that broker {broker} acknowledged with acks={acks} are lost")
+    for stop in h.stops:
+        lost, at_risk = [w.partition for w, cause in causes if cause is stop], stop.record.get("records_at_risk")
+        text = f"stop of broker {stop.broker} lost {len(lost)} records of {names(set(lost))}"
+        if lost and stop.is_protected:
+            yield Finding("protected-loss", f"the protected {text}")
+        elif at_risk is not None and len(lost) > at_risk:
+            yield Finding("understated-risk", f"the {text}, but reported {at_risk} at risk")
+
+
+# --- availability ---
+
+
+def is_writable(p: Placement, down: Collection[int | None]) -> bool:
+    return p.leader not in (NO_LEADER, *down) and len(set(p.isr) - set(down)) >= p.min_isr
+
+
+def is_servable(p: Placement, down: Collection[int | None]) -> bool:
+    """Enough replicas run, and the others can copy from one that is known to have every record."""
+    return bool(set(p.isr) - set(down)) and len(set(p.replicas) - set(down)) >= p.min_isr
+
+
+def outages_after(h: History, stop: Stop) -> dict[Partition, float]:
+    """When each partition was first proven unwritable while the broker was down. A slow write proves nothing."""
+    until = min([a.ended for a in h.absences if a.broker == stop.broker and a.ended > stop.exited]
+                + [s.began for s in h.stops if s.began > stop.exited], default=math.inf)
+    proofs = [(w.sent, w.partition) for w in h.rejected if stop.exited <= w.sent < until]
+    proofs += [(v.time, name) for v in h.views if stop.exited + STALL_S <= v.time < until
+               for name, p in v.partitions.items()
+               if not is_writable(p, {stop.broker}) and name not in h.written(stop.exited, v.time)]
+    return {name: time for time, name in sorted(proofs, reverse=True)}
+
+
+def answers_for_outage(h: History, stop: Stop, partition: Partition, time: float) -> bool:
+    p, down = h.placement(partition, stop.ended), h.down(stop.ended)
+    # single.replica.policy accepts the outage of a partition with one replica.
+    could_serve = stop.broker in set(p.replicas) - down and len(p.replicas) > 1 and is_servable(p, down)
+    failures = [f for f in h.failures if f.began <= time + STALL_S and f.ended > stop.began]
+    # A released stop is not called back, and its verdict may be a moment old.
+    overtaken = any(f.broker != stop.broker and f.broker in p.replicas and f.ended > stop.ended - STALL_S
+                    for f in failures)
+    was_behind = (stop.broker not in h.placement(partition, min(stop.began, stop.drain_began)).isr
+                  or any(f.broker == stop.broker for f in failures))
+    # Of two replicas that are both catching up, the partition needs only one.
+    replaceable = was_behind and is_servable(p, down | {stop.broker})
+    return could_serve and not overtaken and not replaceable
+
+
+def harmful_stops(h: History) -> Iterator[Finding]:
+    for stop in h.stops:
+        if not stop.is_protected or brokers_at(h.shutdowns, stop.began):
+            continue
+        if harmed := [name for name, time in outages_after(h, stop).items() if answers_for_outage(h, stop, name, time)]:
+            yield Finding("protected-outage", f"the protected stop of broker {stop.broker} "
+                                              f"({stop.record.get('verdict')}) left {names(harmed)} unwritable")
+
+
+def unserved(h: History, view: View, since: float) -> set[Partition]:
+    """The partitions that the running brokers could serve, but that have taken no acks=all write."""
+    if brokers_at(h.shutdowns, view.time):
+        return set()
+    down = h.down(view.time)
+    return {name for name, p in view.partitions.items() if is_servable(p, down)} - h.written(since, view.time)
+
+
+def wrongly_led(h: History, view: View) -> set[Partition]:
+    """The partitions that a drained or demoted broker leads although another could."""
+    barred, down = brokers_at(h.drains + h.demotions, view.time), h.down(view.time)
+    return {name for name, p in view.partitions.items() if p.leader in barred and set(p.isr) - barred - down}
+
+
+def lasting_faults(h: History) -> Iterator[Finding]:
+    for view in h.calm_views():
+        if partitions := unserved(h, view, view.time - h.patience_s):
+            yield Finding("lasting-outage", f"the running brokers could serve {names(partitions)}, but do not")
+        if partitions := wrongly_led(h, view):
+            yield Finding("silent-leader", f"a drained or demoted broker leads {names(partitions)}")
+
+
+# --- waits and verdicts ---
+
+
+def endless_waits(h: History) -> Iterator[Finding]:
+    for view in h.calm_views():
+        replicas = {broker for p in view.partitions.values() for broker in p.replicas}
+        awaited = h.down(view.time) & replicas | brokers_at(h.drains, view.time)
+        for wait in (w for w in h.stops + h.commands if w.covers(view.time)):
+            if isinstance(wait, Stop) and wait.forced < view.time:
+                yield Finding("no-way-out", f"the stop of broker {wait.broker} still waits after its way out")
+            elif not awaited - {wait.broker}:
+                yield Finding("endless-wait", f"`{wait.name}` on broker {wait.broker} waits without a cause")
+
+
+def wrong_results(h: History) -> Iterator[Finding]:
+    unprotected = [s for s in h.stops if s.status is not None and not s.is_protected]
+    is_healthy = h.is_healthy and not h.failures
+    for stop in unprotected if is_healthy else ():
+        yield Finding("false-alarm", f"the stop of broker {stop.broker} in a healthy cluster is unprotected: "
+                                     f"{stop.record.get('unprotected', 'it has no record')}")
+    for command in h.commands:
+        if command.status and (command.is_way_out or is_healthy):
+            yield Finding("no-way-out" if command.is_way_out else "false-alarm",
+                          f"`{command.name}` on broker {command.broker} exited with status {command.status}")
+        if command.name == "roll" and command.status == 0 and any(command.covers(s.began) for s in unprotected):
+            yield Finding("silent-roll", "a roll exited with status 0 after an unprotected stop")
+
+
+def judge(h: History) -> list[Finding]:
+    rules = (lost_records, harmful_stops, lasting_faults, endless_waits, wrong_results)
+    return list(dict.fromkeys(finding for rule in rules for finding in rule(h)))
