@@ -385,15 +385,39 @@ static void confirm(const struct fake_kafka *k, struct fake_client *c)
         }
 }
 
-static enum step_outcome apply(struct fake_kafka *k, const struct order_batch *b, bool restore, bool elect)
+/* Stands in for lag_measure(). */
+static void measure(const struct fake_kafka *k, struct lags *lags)
 {
-        if (!fake_has_controller(k, &k->now))
+        size_t kept = 0;
+
+        for (struct lag *l = lags->items; l < lags->items + lags->n; l++) {
+                int32_t lacks = l->follower == LAG_OUTSIDER || l->follower == l->leader
+                                        ? 0
+                                        : k->now.nodes[l->follower].lacks;
+
+                l->leader_end = lacks;
+                l->follower_end = 0;
+                if (!lag_is_caught_up(l))
+                        lags->items[kept++] = *l;
+        }
+        lags->n = kept;
+}
+
+static enum step_outcome apply(struct fake_kafka *k, struct fake_client *c, bool restore, bool elect)
+{
+        struct order_batch *b = &c->batch;
+        struct lags behind;
+
+        if (!fake_has_controller(k, &k->now) || followers_to_elect(&c->view, b, &c->arena, &behind) < 0)
                 return STEP_FAILED;
+        measure(k, &behind);
+        followers_defer(&c->view, &behind, !restore, b);
         for (const struct replica_order *o = b->orders; o < b->orders + b->n_orders; o++)
                 memcpy(k->now.partitions[index_of(o->topic)].order, restore ? o->before : o->after,
                        (size_t)o->n * sizeof(int32_t));
         for (int32_t i = 0; elect && i < b->n_elections; i++) {
-                struct fake_partition *p = &k->now.partitions[index_of(b->elections[i]->topic->name)];
+                struct fake_partition *p =
+                        &k->now.partitions[index_of(b->elections[i].partition->topic->name)];
 
                 if (can_lead(k, p, p->order[0]))
                         p->leader = p->order[0];
@@ -476,12 +500,12 @@ enum step_outcome fake_perform(struct fake_kafka *k, struct fake_client *c, enum
                 return STEP_OK;
         case STEP_ELECT:
         case STEP_APPLY_DEMOTIONS:
-                return k->election_error ?: apply(k, &c->batch, false, true);
+                return k->election_error ?: apply(k, c, false, true);
         case STEP_APPLY_DRAIN:
         case STEP_REVERT:
         case STEP_RESTORE:
         case STEP_RESTORE_REST:
-                return apply(k, &c->batch, action != STEP_APPLY_DRAIN, action != STEP_REVERT);
+                return apply(k, c, action != STEP_APPLY_DRAIN, action != STEP_REVERT);
         default:
                 assert(!step_is_write(action));
                 return STEP_OK;

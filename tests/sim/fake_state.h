@@ -17,6 +17,7 @@ struct fake_node {
         bool unreachable, rejects_logins;
         char rack; /* 0: none */
         int32_t min_isr, starts;
+        int32_t lacks;        /* records of each partition that it follows, even in the ISR; or LAG_UNKNOWN */
         int64_t caught_up_ms; /* of a voter that is not listed; 0: before the last election */
 };
 

@@ -74,6 +74,22 @@ static void leaders_return_after_the_settling_time_and_before_the_next_stop(void
         }
 }
 
+static void no_leader_returns_to_a_member_of_the_isr_that_may_lack_records(void **state)
+{
+        (void)state;
+        for (int i = 0; i < 4; i++) {
+                given_node_1_restarted(0, 5000, i & 1);
+                catch_up(FAKE_PARTITIONS);
+                kafka.now.nodes[1].lacks = i & 2 ? LAG_UNKNOWN : 1;
+                assert_true(next_stop_waits_after(0));
+                assert_true(next_stop_waits_after(100));
+                assert_int_equal(fake_leaders(&kafka, 1), 0);
+                kafka.now.nodes[1].lacks = 0;
+                assert_true(next_stop_waits_after(100));
+                assert_int_equal(fake_leaders(&kafka, 1), 1);
+        }
+}
+
 static void a_relapse_restarts_the_settling_time(void **state)
 {
         (void)state;
@@ -145,6 +161,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(leaders_return_after_the_settling_time_and_before_the_next_stop),
+                cmocka_unit_test(no_leader_returns_to_a_member_of_the_isr_that_may_lack_records),
                 cmocka_unit_test(a_relapse_restarts_the_settling_time),
                 cmocka_unit_test(a_controllers_fast_clock_does_not_shorten_the_settling_time),
                 cmocka_unit_test(denied_elections_end_the_wait_immediately_and_failing_ones_at_its_limit),

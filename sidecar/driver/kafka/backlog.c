@@ -59,9 +59,22 @@ static struct tracked *find_tracked(struct kafka *k, int32_t broker)
         return NULL;
 }
 
-static bool is_awaited(const struct sample *s, const struct kafka_partition *p)
+/* Replicas that a reassignment is adding come last, because a restarted broker is back without them. */
+static int32_t list_awaited(const struct kafka_view *v, int32_t broker, const struct lags *in_isr,
+                            int32_t *ret)
 {
-        return partition_is_behind(p, s->node->id) && !partition_is_lost(s->view, p, s->node->id);
+        bool only_adds = in_isr->n == 0 && view_tally(v, broker).behind == 0;
+        int32_t n = 0;
+
+        for (int32_t i = 0; i < v->n_partitions; i++) {
+                const struct kafka_partition *p = &v->partitions[i];
+                bool copies = only_adds ? partition_is_adding(p, broker)
+                                        : partition_is_behind(p, broker) || followers_include(v, in_isr, p);
+
+                if (copies && !partition_is_lost(v, p, broker))
+                        ret[n++] = i;
+        }
+        return n;
 }
 
 /* A size is kept once it is known, because a new one would look like progress or like a setback. */
@@ -147,6 +160,8 @@ int kafka_report_catch_up(struct kafka *k)
         int64_t *offsets = arena_alloc(&k->arena, 3 * count + 1, sizeof(*offsets));
         struct catch_up_forecast f;
         struct tracked *t;
+        struct lags in_isr;
+        int r;
 
         if (!n)
                 return kafka_reject_unknown(k);
@@ -160,9 +175,10 @@ int kafka_report_catch_up(struct kafka *k)
         s.end = offsets;
         s.start = offsets + count;
         s.leader_end = offsets + 2 * count;
-        for (int32_t i = 0; i < v->n_partitions; i++)
-                if (is_awaited(&s, &v->partitions[i]))
-                        awaited[s.awaited.n++] = i;
+        r = kafka_find_lag(k, n->id, &in_isr);
+        if (r < 0)
+                return r;
+        s.awaited.n = list_awaited(v, n->id, &in_isr, awaited);
         f = catch_up_note(&t->series,
                           v->controller_available && n->registered ? measure(&s, t) : CATCH_UP_UNKNOWN,
                           clock_mono_ms());

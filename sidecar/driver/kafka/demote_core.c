@@ -150,7 +150,7 @@ static int add_partition(struct step *s, const struct kafka_partition *p, const 
                                                .after = memcpy(after, order, (size_t)o.n * sizeof(*after))};
         }
         if (elect)
-                b->elections[b->n_elections++] = p;
+                b->elections[b->n_elections++] = (struct succession){p, order[0]};
         return 0;
 }
 

@@ -168,6 +168,13 @@ struct node_probe kafka_probe_controller(struct kafka *k, const struct own_node 
 /* The certificate that a new connection to @at gets. False if there is none. */
 bool kafka_read_certificate(struct kafka *k, const struct kafka_address *at, struct validity *ret);
 
+/* --- followers.c: which replicas are caught up. Each takes LAG_PATIENCE_MS if one is not. --- */
+
+/* See followers_defer(). */
+int kafka_defer_elections(struct kafka *k, struct order_batch *b, bool with_orders) must_check;
+/* The replicas on @broker that are in the ISR, but not caught up. */
+int kafka_find_lag(struct kafka *k, int32_t broker, struct lags *ret) must_check;
+
 /* --- offsets.c, unreplicated.c --- */
 
 struct offsets_query {
@@ -226,7 +233,8 @@ enum zookeeper_state kafka_zookeeper_state(struct kafka *k, const struct kafka_n
  */
 int kafka_load_view(struct kafka *k, int32_t subject) must_check;
 int kafka_load_reassignments(struct kafka *k) must_check;
-/* 1 if the node is up and no replica is behind by its own view and a peer's, 0 if not, or -EACCES. */
+/* 1 if the node is up, is in its ISRs by its own view and a peer's, and has caught up; 0 if not; or -EACCES.
+ */
 int kafka_is_in_sync(struct kafka *k, const struct kafka_node *n) must_check;
 /* The broker's own count of its partitions. It must respond, but in a large cluster the count is reused. */
 int kafka_load_own_status(struct kafka *k, const struct kafka_node *n, struct kafka_tally *ret) must_check;
@@ -281,8 +289,9 @@ int slot_read_orders(struct kafka *k) must_check;
 /* --- orders.c: replica orders and elections --- */
 
 int kafka_check_alter_right(struct kafka *k) must_check;
-/* Writes the new orders of @b, or its previous ones, and holds its elections. */
-int kafka_apply(struct kafka *k, const struct order_batch *b, bool restore) must_check;
+/* Writes the new orders of @b, or its previous ones, and elects the successors that are caught up. Afterwards
+ * @b has only what was requested. */
+int kafka_apply(struct kafka *k, struct order_batch *b, bool restore) must_check;
 /* STEP_REPAIR. */
 int kafka_move_slot(struct kafka *k, const int32_t *replicas, int32_t n) must_check;
 int kafka_revert(struct kafka *k, const struct order_batch *b) must_check;

@@ -75,7 +75,7 @@ static int reorder(struct kafka *k, const struct replica_order *orders, int32_t 
 }
 
 /* A partition's own error needs no handling: the next view shows whether its leader has moved. */
-static int elect(struct kafka *k, const struct kafka_partition *const *list, int32_t n)
+static int elect(struct kafka *k, const struct succession *list, int32_t n)
 {
         struct elect_leaders_request_topic_partitions *topics =
                 arena_alloc(&k->arena, (size_t)n + 1, sizeof(*topics));
@@ -88,19 +88,29 @@ static int elect(struct kafka *k, const struct kafka_partition *const *list, int
         if (!topics || !indexes)
                 return -ENOMEM;
         for (int32_t i = 0; i < n; i++) {
-                if (i == 0 || list[i]->topic != list[i - 1]->topic)
+                const struct kafka_partition *p = list[i].partition;
+
+                if (i == 0 || p->topic != list[i - 1].partition->topic)
                         topics[req.topic_partitions.n++] = (struct elect_leaders_request_topic_partitions){
-                                wire_str(list[i]->topic->name), {&indexes[i], 0}};
+                                wire_str(p->topic->name), {&indexes[i], 0}};
                 topics[req.topic_partitions.n - 1].partitions.n++;
-                indexes[i] = list[i]->m->partition_index;
+                indexes[i] = p->m->partition_index;
         }
         r = kafka_ask_controller(k, KEY_ELECT_LEADERS, &req, &res);
         return r < 0 ? r : kafka_error(k, res.error_code, "ElectLeaders", "Alter", NULL);
 }
 
-int kafka_apply(struct kafka *k, const struct order_batch *b, bool restore)
+int kafka_apply(struct kafka *k, struct order_batch *b, bool restore)
 {
-        int r = b->n_orders > 0 ? reorder(k, b->orders, b->n_orders, restore) : 0;
+        /* Kafka's own rebalance elects the first replica, so only an original order may begin with one that
+         * is behind. */
+        int r = b->n_orders > 0 && !restore ? kafka_defer_elections(k, b, true) : 0;
+
+        if (r == 0 && b->n_orders > 0)
+                r = reorder(k, b->orders, b->n_orders, restore);
+        /* A reordering can take seconds, so the elections need log ends of their own. */
+        if (r == 0)
+                r = kafka_defer_elections(k, b, false);
 
         return r == 0 && b->n_elections > 0 ? elect(k, b->elections, b->n_elections) : r;
 }

@@ -25,7 +25,8 @@ int orders_plan_demotion(const struct kafka_view *v, int32_t broker, struct aren
                 int32_t n = p->m->n_replicas, *after;
 
                 if ((step == DEMOTION_ELECT || step == DEMOTION_REORDER) && p->m->leader_id == broker)
-                        b->elections[b->n_elections++] = p;
+                        b->elections[b->n_elections++] =
+                                (struct succession){p, step == DEMOTION_ELECT ? p->m->replicas[0] : order[0]};
                 if (step != DEMOTION_REORDER)
                         continue;
                 after = arena_alloc(arena, (size_t)n, sizeof(*after));
@@ -126,7 +127,7 @@ int32_t orders_plan_restore(const struct kafka_view *v, const struct slot_state 
                         continue;
                 b->orders[b->n_orders++] = *original;
                 if (original->before[0] == broker && partition_has_in_sync(p, broker))
-                        b->elections[b->n_elections++] = p;
+                        b->elections[b->n_elections++] = (struct succession){p, broker};
         }
         return at;
 }
@@ -143,7 +144,7 @@ int32_t orders_plan_return(const struct kafka_view *v, int32_t broker, struct or
                         continue;
                 owed++;
                 if (b && !order_batch_is_full(v, b))
-                        b->elections[b->n_elections++] = p;
+                        b->elections[b->n_elections++] = (struct succession){p, broker};
         }
         return owed;
 }

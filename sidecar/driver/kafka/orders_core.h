@@ -9,11 +9,16 @@
 
 #define ORDERS_BATCH 1000
 
+struct succession {
+        const struct kafka_partition *partition;
+        int32_t successor; /* its first replica, once the orders are written */
+};
+
 /* The partitions of one request. Each list is sorted by topic, because a request may name a topic only once.
  */
 struct order_batch {
         struct replica_order orders[ORDERS_BATCH];
-        const struct kafka_partition *elections[ORDERS_BATCH];
+        struct succession elections[ORDERS_BATCH];
         const struct kafka_partition *kept[ORDERS_BATCH]; /* reassigned by another client, so not restored */
         int32_t n_orders, n_elections, n_kept;
 };

@@ -22,7 +22,7 @@
 #include "stop/queue_core.h"
 #include "stop/return_core.h"
 #include "stop/ruling_core.h"
-#include "driver/kafka/orders_core.h"
+#include "driver/kafka/followers_core.h"
 #include "driver/kafka/stall_core.h"
 
 /* How long original replica orders are still enforced after a demotion. Kafka does not fence a reordering, so

@@ -423,6 +423,17 @@ int kafka_load_own_status(struct kafka *k, const struct kafka_node *n, struct ka
         return 0;
 }
 
+/* A holder has to show this only once. Otherwise every burst would restart its settling time, although each
+ * election and each stop measures again. */
+static bool has_caught_up(struct kafka *k, int32_t broker)
+{
+        KAFKA_SCRATCH(k);
+        const struct slot_drain *h = slot_held_by(&k->round->slot, broker);
+        struct lags behind;
+
+        return (h && h->synced_ms != 0) || (kafka_find_lag(k, broker, &behind) == 0 && behind.n == 0);
+}
+
 int kafka_is_in_sync(struct kafka *k, const struct kafka_node *n)
 {
         const struct kafka_view *v = &k->round->view;
@@ -437,7 +448,7 @@ int kafka_is_in_sync(struct kafka *k, const struct kafka_node *n)
                 return 0;
         if (view_tally(v, n->id).behind > 0)
                 r = kafka_load_reassignments(k);
-        if (r == 0 && view_tally(v, n->id).behind > 0)
+        if (r == 0 && (view_tally(v, n->id).behind > 0 || !has_caught_up(k, n->id)))
                 return 0;
         /* A step that would record the return repeats this with a fresh view. */
         if (r == 0 && k->round->step.view_age != VIEW_FRESH)

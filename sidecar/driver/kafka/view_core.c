@@ -321,14 +321,17 @@ bool partition_is_lost(const struct kafka_view *v, const struct kafka_partition 
         return n && n->registered;
 }
 
+bool partition_is_adding(const struct kafka_partition *p, int32_t id)
+{
+        return p->reassignment && partition_is_on(p, id) && !partition_has_in_sync(p, id) &&
+               ids_contain(p->reassignment->adding_replicas.items, p->reassignment->adding_replicas.n, id);
+}
+
 bool partition_is_behind(const struct kafka_partition *p, int32_t id)
 {
-        bool adding = p->reassignment && ids_contain(p->reassignment->adding_replicas.items,
-                                                     p->reassignment->adding_replicas.n, id);
-
         if (!partition_is_on(p, id) || partition_has_in_sync(p, id))
                 return false;
-        return p->m->leader_id >= 0 && !adding && !only_observes(p, id);
+        return p->m->leader_id >= 0 && !partition_is_adding(p, id) && !only_observes(p, id);
 }
 
 struct kafka_tally view_tally(const struct kafka_view *v, int32_t id)

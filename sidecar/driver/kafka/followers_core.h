@@ -1,0 +1,21 @@
+/* Which followers in a view a decision depends on, and what follows if some are not caught up. Pure.
+ *
+ * A list of followers lives in @arena, and its `index` is that of the partition in the view, in ascending
+ * order. The caller passes it through lag_measure(), which leaves those that are behind. */
+#pragma once
+
+#include "driver/kafka/lag_core.h"
+#include "driver/kafka/orders_core.h"
+
+/* The replicas that the elections of @b would make leaders. -ENOMEM. */
+int followers_to_elect(const struct kafka_view *v, const struct order_batch *b, struct arena *arena,
+                       struct lags *ret) must_check;
+/* Removes the elections of the successors that are @behind from @b, and @with_orders their new orders too. */
+void followers_defer(const struct kafka_view *v, const struct lags *behind, bool with_orders,
+                     struct order_batch *b);
+
+/* The replicas on @broker that follow in an ISR. It is back when all are caught up. -ENOMEM. */
+int followers_on(const struct kafka_view *v, int32_t broker, struct arena *arena, struct lags *ret)
+        must_check;
+/* Whether @lags has a follower of @p. */
+bool followers_include(const struct kafka_view *v, const struct lags *lags, const struct kafka_partition *p);

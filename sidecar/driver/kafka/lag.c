@@ -1,0 +1,192 @@
+#include "driver/kafka/lag.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/compare.h"
+#include "wire/error.h"
+#include "wire/list_offsets.h"
+
+#define LATEST         (-1)
+#define CONSUMER       (-1)
+#define ANY_REPLICA    (-2) /* a follower responds too, and the latest offset is the log's end */
+#define FIRST_PAUSE_MS 10
+
+enum reading {
+        LEADER_END,
+        FOLLOWER_END,
+        HIGH_WATERMARK, /* every member of the ISR has reached it, even one that cannot be queried */
+        LATER_END,
+};
+
+struct query {
+        struct lag_broker *to;
+        struct list_offsets_request request;
+        struct list_offsets_response response;
+};
+
+static bool concerns(const struct lag *l, enum reading what, int32_t broker)
+{
+        if ((what == FOLLOWER_END ? l->follower : l->leader) != broker)
+                return false;
+        if (what == LEADER_END)
+                return true;
+        return l->leader_end >= 0 && (what != HIGH_WATERMARK || l->follower_end < 0);
+}
+
+static int build_request(const struct lags *lags, enum reading what, struct arena *arena, struct query *q)
+{
+        struct list_offsets_request_partition *partitions;
+        struct list_offsets_request_topic *topics;
+        const struct lag *last = NULL;
+        size_t n = 0;
+
+        for (size_t i = 0; i < lags->n; i++)
+                n += concerns(&lags->items[i], what, q->to->id);
+        partitions = arena_alloc(arena, n + 1, sizeof(*partitions));
+        topics = arena_alloc(arena, n + 1, sizeof(*topics));
+        if (!partitions || !topics)
+                return -ENOMEM;
+        q->request = (struct list_offsets_request){
+                .replica_id = what == HIGH_WATERMARK ? CONSUMER : ANY_REPLICA, .topics.items = topics};
+        for (const struct lag *l = lags->items; l < lags->items + lags->n; l++) {
+                if (!concerns(l, what, q->to->id))
+                        continue;
+                if (!last || strcmp(l->topic, last->topic) != 0)
+                        topics[q->request.topics.n++] =
+                                (struct list_offsets_request_topic){wire_str(l->topic), {partitions, 0}};
+                else if (l->partition == last->partition) /* Kafka rejects a duplicate */
+                        continue;
+                last = l;
+                topics[q->request.topics.n - 1].partitions.n++;
+                *partitions++ = (struct list_offsets_request_partition){l->partition, -1, LATEST, 1};
+        }
+        return 0;
+}
+
+static int compare_topics(const void *a, const void *b)
+{
+        return wire_str_compare(((const struct list_offsets_response_topic *)a)->name,
+                                ((const struct list_offsets_response_topic *)b)->name);
+}
+
+static int compare_partitions(const void *a, const void *b)
+{
+        return compare_int32(&((const struct list_offsets_response_partition *)a)->partition_index,
+                             &((const struct list_offsets_response_partition *)b)->partition_index);
+}
+
+static int64_t find_offset(const struct list_offsets_response *sorted, const struct lag *l)
+{
+        const struct list_offsets_response_topic topic = {.name = wire_str(l->topic)}, *t;
+        const struct list_offsets_response_partition partition = {.partition_index = l->partition}, *p;
+
+        t = bsearch(&topic, sorted->topics.items, (size_t)sorted->topics.n, sizeof(*t), compare_topics);
+        if (!t || t->partitions.n <= 0)
+                return LAG_UNKNOWN;
+        p = bsearch(&partition, t->partitions.items, (size_t)t->partitions.n, sizeof(*p), compare_partitions);
+        return p && p->error_code == KAFKA_NONE ? p->offset : LAG_UNKNOWN;
+}
+
+static void read_response(struct query *q, enum reading what, struct lags *lags)
+{
+        struct list_offsets_response_topic *topics = q->response.topics.items;
+
+        qsort(topics, (size_t)q->response.topics.n, sizeof(*topics), compare_topics);
+        for (struct list_offsets_response_topic *t = topics; t < topics + q->response.topics.n; t++)
+                if (t->partitions.n > 0)
+                        qsort(t->partitions.items, (size_t)t->partitions.n, sizeof(*t->partitions.items),
+                              compare_partitions);
+        for (struct lag *l = lags->items; l < lags->items + lags->n; l++) {
+                if (!concerns(l, what, q->to->id))
+                        continue;
+                if (what == LEADER_END)
+                        l->leader_end = find_offset(&q->response, l);
+                else if (what == LATER_END)
+                        l->is_growing = find_offset(&q->response, l) != l->leader_end;
+                else
+                        l->follower_end = find_offset(&q->response, l);
+        }
+}
+
+/* Queries all brokers concurrently. */
+static int read_offsets(const struct lag_source *from, enum reading what, struct lags *lags)
+{
+        cleanup_with(arena_done) struct arena arena = {0};
+        struct kpool_call *calls = arena_alloc(&arena, from->n_brokers + 1, sizeof(*calls));
+        struct query *queries = arena_alloc(&arena, from->n_brokers + 1, sizeof(*queries));
+        size_t n = 0;
+
+        if (!calls || !queries)
+                return -ENOMEM;
+        for (struct lag_broker *b = from->brokers; b < from->brokers + from->n_brokers; b++) {
+                struct query *q = &queries[n];
+
+                q->to = b;
+                if (build_request(lags, what, &arena, q) < 0)
+                        return -ENOMEM;
+                if (b->port != 0 && q->request.topics.n > 0)
+                        calls[n++] = (struct kpool_call){.api = wire_api_find(KEY_LIST_OFFSETS),
+                                                         .body = &q->request,
+                                                         .response = &q->response,
+                                                         .host = b->host,
+                                                         .port = b->port,
+                                                         .min_version = 1,
+                                                         .max_version = 7};
+        }
+        if (n > 0)
+                kpool_run(from->pool, calls, n, from->timeout_ms, &arena);
+        for (size_t i = 0; i < n; i++) {
+                if (calls[i].result == -ENOMEM || calls[i].result == -ECANCELED)
+                        return calls[i].result;
+                if (calls[i].result < 0)
+                        queries[i].to->port = 0;
+                else if (queries[i].response.topics.n > 0)
+                        read_response(&queries[i], what, lags);
+        }
+        return 0;
+}
+
+static int drop_caught_up(const struct lag_source *from, struct lags *lags)
+{
+        size_t kept = 0;
+        int r;
+
+        for (size_t i = 0; i < lags->n; i++)
+                lags->items[i].follower_end = LAG_UNKNOWN;
+        r = read_offsets(from, FOLLOWER_END, lags);
+        if (r == 0)
+                r = read_offsets(from, HIGH_WATERMARK, lags);
+        for (size_t i = 0; i < lags->n; i++)
+                if (!lag_is_caught_up(&lags->items[i]))
+                        lags->items[kept++] = lags->items[i];
+        lags->n = kept;
+        return r;
+}
+
+int lag_measure(const struct lag_source *from, struct lags *lags)
+{
+        int64_t until_ms;
+        int r;
+
+        for (size_t i = 0; i < lags->n; i++) {
+                lags->items[i].leader_end = LAG_UNKNOWN;
+                lags->items[i].is_growing = true; /* until the leader reports otherwise */
+        }
+        r = read_offsets(from, LEADER_END, lags);
+        until_ms = clock_mono_ms() + LAG_PATIENCE_MS;
+        if (r == 0)
+                r = drop_caught_up(from, lags);
+        for (int64_t pause_ms = FIRST_PAUSE_MS; r == 0 && lags->n > 0; pause_ms *= 2) {
+                int64_t left_ms = until_ms - clock_mono_ms();
+
+                if (left_ms <= 0)
+                        return read_offsets(from, LATER_END, lags);
+                r = kpool_pause(from->pool, MIN(pause_ms, left_ms));
+                if (r == 0)
+                        r = drop_caught_up(from, lags);
+        }
+        return r;
+}

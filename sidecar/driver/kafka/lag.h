@@ -1,0 +1,23 @@
+/* Reads the log ends that lag_core.h judges. Every request that can move a leader of Apache Kafka is preceded
+ * by lag_measure(). It blocks on the pool's thread, and needs the ACL Describe on the topics. */
+#pragma once
+
+#include "client/kpool.h"
+#include "driver/kafka/lag_core.h"
+
+struct lag_broker {
+        int32_t id;
+        const char *host;
+        uint16_t port;
+};
+
+struct lag_source {
+        struct kpool *pool;
+        int64_t timeout_ms;         /* of one request */
+        struct lag_broker *brokers; /* those that are worth a request; the port of one that fails becomes 0 */
+        size_t n_brokers;
+};
+
+/* Removes the followers that are caught up from @lags, and keeps the order of the others. A request that
+ * fails leaves its offsets unknown, so its followers remain. -ENOMEM, -ECANCELED. */
+int lag_measure(const struct lag_source *from, struct lags *lags) must_check;
