@@ -89,6 +89,10 @@ class Console:
         match = re.search(r'"state": ?"([^"]+)"', self.query(broker, "drain", "--status", "--json"))
         return match and match[1]
 
+    def repetition(self, arguments):
+        resumes = arguments[0] == "roll" and (self.dir / "roll.json").exists()
+        return [*arguments, "--resume"] if resumes else arguments
+
     def execute(self, command, arguments, **env):
         """Returns the output. A command that interrupt() kills runs again."""
         file = self.dir / f"{command.name}-{command.broker}-{command.began:.3f}.log"
@@ -100,8 +104,7 @@ class Console:
         if self.closing.is_set():
             raise c.ClusterError("the run has ended")
         if status == -signal.SIGKILL:
-            resumes = command.name == "roll" and (self.dir / "roll.json").exists()
-            return self.execute(command, [*arguments, *["--resume"] * resumes], **env)
+            return self.execute(command, self.repetition(arguments), **env)
         command.status, command.ended = status, now()
         self.note(f"broker {command.broker}: {command.name} exited with status {status}; see {file.name}")
         return file.read_text()

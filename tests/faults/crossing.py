@@ -172,12 +172,12 @@ class Crossing:
     # --- operations ---
 
     def insist(self, broker, *arguments):
-        """A command may decline while something is wrong. Once all is repaired, it must work as it has advised."""
-        status, output = self.console.run(broker, *arguments)
+        """A command may decline while something is wrong. Once all is repaired, it must succeed."""
+        status, _ = self.console.run(broker, *arguments)
         if status:
             self.console.watch(LIMIT_S, self.repairing.is_set)
             self.wait_whole()
-            status, _ = self.console.run(broker, *arguments, *["--resume"] * ("--resume" in output), is_way_out=True)
+            status, _ = self.console.run(broker, *self.console.repetition(arguments), is_way_out=True)
         return status == 0
 
     def drain(self, broker):

@@ -53,7 +53,7 @@ class Span:
 class Command(Span):
     name: str = "stop"
     status: int | None = None
-    is_way_out: bool = False  # an earlier message advised it, and any other cause of failure has been removed
+    is_way_out: bool = False  # an undo, or the repetition of a command after the repairs
 
 
 @dataclass

@@ -37,18 +37,20 @@ def create_switch():
 class NamespacedBroker(c.Broker):
     def __init__(self, cluster, number):
         super().__init__(cluster, number)
-        self.host, self.port_name = f"{SUBNET}.{cluster.host_offset + number}", f"port{cluster.host_offset + number}"
+        place = cluster.host_offset + number
+        self.host, self.port_name = f"{SUBNET}.{place}", f"port{place}"
+        mac = f"02:00:00:00:01:{place:02x}"  # the same for the address's next user, so that ARP caches stay valid
         # The holder keeps the namespace across broker restarts, and exits when this process closes its input.
         self.holder = subprocess.Popen(["unshare", "--net", "sh", "-c", "echo; exec cat"],
                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.holder.stdout.readline()
         self.launcher = ("nsenter", f"--net=/proc/{self.holder.pid}/ns/net")
-        ip(f"link add name {self.port_name} type veth peer name eth0 netns {self.holder.pid}",
+        ip(f"link add name {self.port_name} type veth peer name eth0 address {mac} netns {self.holder.pid}",
            f"link set {self.port_name} master switch up")
         ip("link set lo up", f"address add {self.host}/24 dev eth0", "link set eth0 up", launcher=self.launcher)
 
     def unplug(self):
-        ip(f"link delete {self.port_name}", f"neighbour flush to {self.host}")
+        ip(f"link delete {self.port_name}")
         self.holder.communicate()
 
 

@@ -25,9 +25,12 @@ class Witnesses:
         self.partitions = {(topic, p) for topic, (n, _) in topics.items() for p in range(n)}
         self.numbers, self.stopping, self.threads = itertools.count(), threading.Event(), []
 
-    def offer(self, link, broker, acks, records=1, size=0):
+    def new_batch(self, records=1, size=0):
         numbers = [next(self.numbers) for _ in range(records)]
-        batch = k.batch([(b"%d" % n).ljust(size) for n in numbers], timestamp=NO_TIMESTAMP)
+        return numbers, k.batch([(b"%d" % n).ljust(size) for n in numbers], timestamp=NO_TIMESTAMP)
+
+    def offer(self, link, broker, acks, prepared=None):
+        numbers, batch = prepared or self.new_batch()
         topics = [(topic, [(p, batch) for p in range(n)]) for topic, (n, _) in self.topics.items()]
         sent = time.monotonic()
         response = link.ask(0, PRODUCE_VERSION, k.produce_body(PRODUCE_VERSION, topics, acks, timeout_ms=1500))
@@ -64,8 +67,13 @@ class Witnesses:
 
     def burst(self, kilobytes):
         """Writes about this much to each partition, with acks=1."""
-        for _ in range(0, kilobytes, 16):
-            self.once(self.offer, 1, 8, 2000)
+        def send(link, broker):
+            for batch in batches[broker]:
+                self.offer(link, broker, 1, batch)
+
+        # The checksums take long enough on a busy machine for the followers to keep up.
+        batches = {broker: [self.new_batch(8, 2000) for _ in range(0, kilobytes, 16)] for broker in self.brokers}
+        self.once(send)
 
     def close(self):
         self.stopping.set()
