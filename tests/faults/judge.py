@@ -91,6 +91,9 @@ class History:
     def down(self, time: float) -> set[int | None]:
         return brokers_at(self.absences, time)
 
+    def crashed(self, time: float) -> set[int | None]:
+        return {a.broker for a in self.absences if a.began <= time and a.broker in brokers_at(self.failures, a.began)}
+
     def calm_for(self, time: float) -> float:
         """For how long nothing had happened to the cluster."""
         if brokers_at(self.failures + self.slowdowns, time):
@@ -172,9 +175,12 @@ def is_writable(p: Placement, down: Collection[int | None]) -> bool:
     return p.leader not in (NO_LEADER, *down) and len(set(p.isr) - set(down)) >= p.min_isr
 
 
-def is_servable(p: Placement, down: Collection[int | None]) -> bool:
+def is_servable(p: Placement, down: Collection[int | None], crashed: Collection[int | None]) -> bool:
     """Enough replicas run, and the others can copy from one that is known to have every record."""
-    return bool(set(p.isr) - set(down)) and len(set(p.replicas) - set(down)) >= p.min_isr
+    running = set(p.replicas) - set(down)
+    # A crash may have cost a log its tail, so an election rightly waits for the replicas that are down.
+    doubted = set(crashed) if p.leader == NO_LEADER and len(running) < len(p.replicas) else set()
+    return bool(set(p.isr) & running - doubted) and len(running) >= p.min_isr
 
 
 def outages_after(h: History, stop: Stop) -> dict[Partition, float]:
@@ -189,9 +195,9 @@ def outages_after(h: History, stop: Stop) -> dict[Partition, float]:
 
 
 def answers_for_outage(h: History, stop: Stop, partition: Partition, time: float) -> bool:
-    p, down = h.placement(partition, stop.ended), h.down(stop.ended)
+    p, down, crashed = h.placement(partition, stop.ended), h.down(stop.ended), h.crashed(stop.ended)
     # single.replica.policy accepts the outage of a partition with one replica.
-    could_serve = stop.broker in set(p.replicas) - down and len(p.replicas) > 1 and is_servable(p, down)
+    could_serve = stop.broker in set(p.replicas) - down and len(p.replicas) > 1 and is_servable(p, down, crashed)
     failures = [f for f in h.failures if f.began <= time + STALL_S and f.ended > stop.began]
     # A released stop is not called back, and its verdict may be a moment old.
     overtaken = any(f.broker != stop.broker and f.broker in p.replicas and f.ended > stop.ended - STALL_S
@@ -199,7 +205,7 @@ def answers_for_outage(h: History, stop: Stop, partition: Partition, time: float
     was_behind = (stop.broker not in h.placement(partition, min(stop.began, stop.drain_began)).isr
                   or any(f.broker == stop.broker for f in failures))
     # Of two replicas that are both catching up, the partition needs only one.
-    replaceable = was_behind and is_servable(p, down | {stop.broker})
+    replaceable = was_behind and is_servable(p, down | {stop.broker}, crashed)
     return could_serve and not overtaken and not replaceable
 
 
@@ -216,8 +222,8 @@ def unserved(h: History, view: View, since: float) -> set[Partition]:
     """The partitions that the running brokers could serve, but that have taken no acks=all write."""
     if brokers_at(h.shutdowns, view.time):
         return set()
-    down = h.down(view.time)
-    return {name for name, p in view.partitions.items() if is_servable(p, down)} - h.written(since, view.time)
+    down, crashed = h.down(view.time), h.crashed(view.time)
+    return {name for name, p in view.partitions.items() if is_servable(p, down, crashed)} - h.written(since, view.time)
 
 
 def wrongly_led(h: History, view: View) -> set[Partition]:

@@ -113,6 +113,12 @@ class LastingFaults(Case):
         self.expect(absences=[Span(3, 5), Span(1, 5)], acknowledged=[])
         self.expect(slowdowns=[Span(None, 0)], acknowledged=[])
 
+    def test_only_a_replica_that_has_crashed_may_wait_for_another_before_it_leads(self):
+        leaderless = {"views": [view(60, NO_LEADER, (2, 3))], "acknowledged": []}
+        self.expect("lasting-outage", **leaderless, absences=[Span(2, 1, 5), Span(3, 0)])
+        self.expect(**leaderless, absences=[Span(2, 1, 5), Span(3, 0)], failures=[Span(2, 1, 2)])
+        self.expect("lasting-outage", **leaderless, absences=[Span(2, 1, 5)], failures=[Span(2, 1, 2)])
+
     def test_a_drained_or_demoted_broker_leads_only_what_no_other_can(self):
         self.expect("silent-leader", views=[view(60)])
         self.expect("silent-leader", views=[view(60)], drains=[], demotions=[Span(1, 0)], failures=[Span(1, 1, 2)])
