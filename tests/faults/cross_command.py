@@ -28,6 +28,12 @@ ISOLATED = "STEPDOWN_CROSS_ISOLATED"
 worker = {}
 
 
+def start_worker(jobs):
+    # Linux shares the CPUs among sessions. In a single one, the clients of all runs would starve on a busy machine.
+    os.setsid()
+    worker["job"] = jobs.get()
+
+
 def run_case(case, rig_class, shared, args):
     """Returns the report and the figures."""
     began, errors = time.monotonic(), []
@@ -93,12 +99,16 @@ def run_all(rig_class, args):
     network.create_switch()
     with (tempfile.TemporaryDirectory(prefix="stepdown-ensemble-", dir=args.dir) as directory,
           rig_class.shared(Path(directory), args.build) as shared):
-        pool = ProcessPoolExecutor(args.jobs, context, lambda: worker.update(job=jobs.get()))
+        pool = ProcessPoolExecutor(args.jobs, context, start_worker, (jobs,))
         try:
             for done in as_completed([pool.submit(run_case, case, rig_class, shared, args) for case in args.cases]):
                 report, figures = done.result()
                 print(report, flush=True)
                 totals.update(figures)
+        except KeyboardInterrupt:  # a terminal does not signal the workers' sessions
+            for process in multiprocessing.active_children():
+                process.terminate()
+            raise
         finally:
             pool.shutdown(cancel_futures=True)
     print("cross:", *(f"{key}={n}" for key, n in totals.items()), f"seconds={time.monotonic() - began:.0f}")

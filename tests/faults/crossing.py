@@ -74,8 +74,10 @@ class Crossing:
     def settle(self, what, condition):
         """Waits for the condition, or until the judge has seen enough."""
         def outcome():
-            return "met" if condition() else self.history.calm_for(now()) > self.history.patience_s + DWELL_S
+            waited = min(now() - began, self.history.calm_for(now()))
+            return "met" if condition() else waited > self.history.patience_s + DWELL_S
 
+        began = now()
         if self.console.watch(LIMIT_S, outcome) != "met":
             raise c.ClusterError(f"gave up waiting until {what}")
 

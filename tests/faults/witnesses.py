@@ -1,6 +1,7 @@
 """The clients whose experience the judge reads. They need only the Kafka protocol, and each broker's id and address."""
 
 import contextlib
+import functools
 import itertools
 import threading
 import time
@@ -14,6 +15,17 @@ from kafka_link import Link
 NO_TIMESTAMP = -1  # retention then uses the time of the file
 NOT_ENOUGH_REPLICAS = 19
 PRODUCE_VERSION = 10  # a broker may forward older requests, and would then not be the one that acknowledges
+DIGITS = 10
+CRC_FROM = 21  # in a batch
+
+cached_crc = functools.cache(k.crc32c)
+
+
+def numbered_batch(number, size):
+    """Only its last bytes vary, because a checksum of a whole backlog takes Python too long."""
+    values, varying = [(b"%d" % number).rjust(size)], DIGITS + 1
+    covered = k.batch(values, timestamp=NO_TIMESTAMP, crc=0)[CRC_FROM:]
+    return k.batch(values, timestamp=NO_TIMESTAMP, crc=k.crc32c(covered[-varying:], cached_crc(covered[:-varying])))
 
 
 class Witnesses:
@@ -25,18 +37,15 @@ class Witnesses:
         self.partitions = {(topic, p) for topic, (n, _) in topics.items() for p in range(n)}
         self.numbers, self.stopping, self.threads = itertools.count(), threading.Event(), []
 
-    def new_batch(self, records=1, size=0):
-        numbers = [next(self.numbers) for _ in range(records)]
-        return numbers, k.batch([(b"%d" % n).ljust(size) for n in numbers], timestamp=NO_TIMESTAMP)
-
-    def offer(self, link, broker, acks, prepared=None):
-        numbers, batch = prepared or self.new_batch()
+    def offer(self, link, broker, acks, size=DIGITS):
+        number = next(self.numbers)
+        batch = numbered_batch(number, size)
         topics = [(topic, [(p, batch) for p in range(n)]) for topic, (n, _) in self.topics.items()]
         sent = time.monotonic()
         response = link.ask(0, PRODUCE_VERSION, k.produce_body(PRODUCE_VERSION, topics, acks, timeout_ms=1500))
         outcomes = {0: self.history.acknowledged, NOT_ENOUGH_REPLICAS: self.history.rejected}
         for partition, [result] in k.produce_answer(PRODUCE_VERSION, response)[0].items():
-            outcomes.get(result["error"], []).extend([Write(partition, n, broker.id, acks, sent) for n in numbers])
+            outcomes.get(result["error"], []).append(Write(partition, number, broker.id, acks, sent))
 
     def observe(self, link, _broker):
         asked = time.monotonic()
@@ -68,11 +77,9 @@ class Witnesses:
     def burst(self, kilobytes):
         """Writes about this much to each partition, with acks=1."""
         def send(link, broker):
-            for batch in batches[broker]:
-                self.offer(link, broker, 1, batch)
+            for _ in range(0, kilobytes, 16):
+                self.offer(link, broker, 1, 16000)
 
-        # The checksums take long enough on a busy machine for the followers to keep up.
-        batches = {broker: [self.new_batch(8, 2000) for _ in range(0, kilobytes, 16)] for broker in self.brokers}
         self.once(send)
 
     def close(self):

@@ -13,8 +13,8 @@ for _i in range(256):
     _CRC.append(_c)
 
 
-def crc32c(data):
-    c = 0xFFFFFFFF
+def crc32c(data, crc_so_far=0):
+    c = crc_so_far ^ 0xFFFFFFFF
     for b in data:
         c = _CRC[(c ^ b) & 0xFF] ^ (c >> 8)
     return c ^ 0xFFFFFFFF
