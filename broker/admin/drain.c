@@ -73,7 +73,7 @@ void admin_set_slot(json_t *o, const struct slot_view *slot)
                 (void)json_array_append_new(holders, holder_json(&slot->state->holders[i]));
         (void)json_object_set_new(o, "slot_holders", holders);
         (void)json_object_set_new(o, "demotions", demotions_to_json(slot->demotions, 0));
-        (void)json_object_set_new(o, "cluster_shutdown", json_boolean(slot->state->cluster_stop));
+        (void)json_object_set_new(o, "cluster_shutdown", json_boolean(slot->state->shutdown != SHUTDOWN_OFF));
         (void)json_object_set_new(o, "queue", queue_to_json(&slot->queue));
 }
 

@@ -141,8 +141,8 @@ static int put_failure(const struct slot_failure *f, struct buf *out)
 int znode_slot_encode(const struct znode_slot *s, struct buf *out)
 {
         int r = buf_printf(out, "{\"version\":1,\"cluster_stop\":%s,%s\"holders\":[",
-                           s->cluster_stop ? "true" : "false",
-                           s->records_copied ? "\"records_copied\":true," : "");
+                           s->shutdown != SHUTDOWN_OFF ? "true" : "false",
+                           s->shutdown == SHUTDOWN_PROVEN ? "\"records_copied\":true," : "");
 
         for (size_t i = 0; r >= 0 && i < s->n_holders; i++) {
                 r = i ? buf_append_str(out, ",") : 0;
@@ -318,8 +318,9 @@ static int take_all(const json_t *o, struct znode_slot *s)
             (holders && !json_is_array(holders)) || (waiting && !json_is_array(waiting)) ||
             (ended && !json_is_array(ended)))
                 return -EBADMSG;
-        s->cluster_stop = json_is_true(json_object_get(o, "cluster_stop"));
-        s->records_copied = json_is_true(json_object_get(o, "records_copied"));
+        if (json_is_true(json_object_get(o, "cluster_stop")))
+                s->shutdown = json_is_true(json_object_get(o, "records_copied")) ? SHUTDOWN_PROVEN
+                                                                                 : SHUTDOWN_COPYING;
         for (i = 0; r >= 0 && s->n_holders < ARRAY_SIZE(s->holders) && (item = json_array_get(holders, i));
              i++)
                 r = take_holder(item, &s->holders[s->n_holders++]);

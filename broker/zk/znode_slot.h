@@ -101,10 +101,20 @@ struct slot_failure { /* controller/model/relapse_core.h */
 #define SLOT_HOLDER_TEXT_SIZE 512
 void slot_holder_text(const struct slot_holder *h, char out[SLOT_HOLDER_TEXT_SIZE]);
 
+/* Of a shutdown of the whole cluster: see controller/model/shutdown_copy_core.h. The znode has "cluster_stop"
+ * in every phase but the first, and "records_copied" only when it is proven. */
+enum shutdown_phase {
+        SHUTDOWN_OFF,
+        SHUTDOWN_COPYING,
+        SHUTDOWN_STORING,
+        SHUTDOWN_PROVEN,
+        SHUTDOWN_UNPROVEN,
+        N_SHUTDOWN_PHASES
+};
+
 /* About 400 KB: for the heap. */
 struct znode_slot {
-        bool cluster_stop;   /* D8: all of the cluster is being stopped; nobody waits */
-        bool records_copied; /* in this shutdown, no leader has a record at risk; omitted if false */
+        enum shutdown_phase shutdown;
         size_t n_holders, n_waiting, n_ended;
         struct slot_holder holders[ZNODE_SLOT_MAX_HOLDERS];
         struct slot_waiter waiting[ZNODE_SLOT_MAX_WAITING];

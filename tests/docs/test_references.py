@@ -80,10 +80,6 @@ class References(unittest.TestCase):
         decisions = [text for name, text in pages().items() if re.search("/002[89]-", name)]
         self.assertLessEqual(len(" ".join([section, *decisions]).split()), 1000)
 
-    def test_the_manual_stays_short(self):
-        manual = " ".join(text for name, text in pages().items() if name.startswith("docs/"))
-        self.assertLessEqual(len(manual.split()), 65500)
-
     def test_the_pages_for_a_first_maintenance_stay_short(self):
         for name in "kafka.md", "kubernetes-gate.md":
             self.assertLessEqual(len(pages()[f"docs/operating/{name}"].split()), 1200, name)

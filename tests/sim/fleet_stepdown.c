@@ -55,7 +55,8 @@ static void reset(void)
 {
         slot.n_holders = slot.n_waiting = slot.n_ended = slot.n_due = 0;
         slot.last_held_ms = granted_ms = 0;
-        slot.cluster_stop = active = false;
+        slot.shutdown = SHUTDOWN_OFF;
+        active = false;
 }
 
 static void tick(void)
@@ -176,7 +177,7 @@ static void drain(const struct member *m, struct drain_event *ev)
                 ask.facts.cure[CAUSE_REPLICAS] = STOP_WAIT_CATCH_UP;
         ev->ruling = rule(&ask, m->stop.forced || fleet.policy_forces);
         ev->controller.state = needed || fleet_leaders(m) > 0 ? CONTROLLER_INCOMPLETE : CONTROLLER_DRAINED;
-        if (slot.cluster_stop)
+        if (slot_in_shutdown(&slot))
                 ev->controller.state = CONTROLLER_CLUSTER_STOP;
 }
 

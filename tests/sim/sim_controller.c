@@ -197,10 +197,9 @@ static int16_t check_alter(const struct sim *s, const struct sim_controller *c, 
         for (int i = 0; i < s->n; i++) {
                 members[i] = (struct isr_member){.id = i,
                                                  .epoch = c->brokers[i].epoch,
-                                                 .assigned = true,
-                                                 .alive = c->brokers[i].alive,
-                                                 .draining = c->brokers[i].drains,
-                                                 .sick = c->brokers[i].sick};
+                                                 .conditions = (c->brokers[i].alive ? 0U : IS_OFFLINE) |
+                                                               (c->brokers[i].drains ? IS_DRAINING : 0U) |
+                                                               (c->brokers[i].sick ? IS_SICK : 0U)};
                 if (!(m->isr & SIM_ID(i)))
                         continue;
                 epochs[ret->n_isr] = m->isr_epochs[i];

@@ -239,8 +239,9 @@ static void join(struct world *w, int id)
         if (w->replicas[id].end < RECORDS || ids_contain(w->isr, w->n_isr, id))
                 return;
         for (int i = 0; i < BROKERS; i++)
-                members[i] = (struct isr_member){
-                        .id = i, .assigned = true, .alive = w->replicas[i].up, .sick = is_sick(w, i)};
+                members[i] = (struct isr_member){.id = i,
+                                                 .conditions = (w->replicas[i].up ? 0U : IS_OFFLINE) |
+                                                               (is_sick(w, i) ? IS_SICK : 0U)};
         w->isr[w->n_isr] = id;
         w->n_isr += isr_proposal_check(&current, &proposal, &unchanged) == KAFKA_NONE;
 }

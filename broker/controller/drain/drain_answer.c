@@ -58,7 +58,7 @@ static struct ruling rule_and_record(struct controller *c, const struct ctx_brok
         struct ruling ruling;
 
         /* This broker may be the leader or the follower of records that are still being copied. */
-        if (b->stopping && shutdown_copy_holds_stops(c))
+        if (b->stopping && shutdown_holds_stops(&c->shutdown))
                 return (struct ruling){RULING_WAIT, CAUSE_SHUTDOWN_SPREADS, GAP_NONE};
         if (isr_needed > 0 && !stays_needed && facts.cure[CAUSE_REPLICAS] == STOP_WAIT_NOTHING)
                 facts.cure[CAUSE_REPLICAS] = STOP_WAIT_CATCH_UP;

@@ -76,7 +76,7 @@ void drain_resume_all(struct controller *c)
 
                 if (!b || !b->alive || b->epoch != h->epoch || h->state != SLOT_DRAINING)
                         continue;
-                b->stopping = c->drains->slot.cur->cluster_stop;
+                b->stopping = slot_in_shutdown(c->drains->slot.cur);
                 if (b->stopping)
                         continue;
                 if (drain_make(c, b, h) < 0) {
@@ -173,13 +173,13 @@ void drain_follow_slot(struct controller *c)
                 bool holds = h && h->state == SLOT_DRAINING && b->alive && h->epoch == b->epoch;
                 bool was_stopping = b->stopping;
 
-                b->stopping = holds && slot->cluster_stop;
+                b->stopping = holds && slot_in_shutdown(slot);
                 if (was_stopping && !b->stopping && b->alive) {
                         follow_after_all(c, b);
                         if (!holds) /* else it still wants to stop, now that others have started again */
                                 leader_return_on_back(c, b);
                 }
-                if (!b->drain || (holds && !slot->cluster_stop))
+                if (!b->drain || (holds && !slot_in_shutdown(slot)))
                         continue;
                 slog_notice("drain-undone", "drain undone; the broker may lead and rejoin the ISRs",
                             SL_INT("broker", b->id), SL_STR("drain_id", b->drain->id),

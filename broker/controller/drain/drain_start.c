@@ -164,7 +164,7 @@ static void granted(struct controller *c, struct ctx_broker *b, struct drain_cal
 {
         const struct slot_holder *h = slot_holder_of(c->drains->slot.cur, b->id);
 
-        if (h && c->drains->slot.cur->cluster_stop) {
+        if (h && slot_in_shutdown(c->drains->slot.cur)) {
                 drain_follow_slot(c);
                 shutdown_copy_hold(c, q);
                 return;
@@ -258,7 +258,7 @@ void drain_serve_parked(struct controller *c)
 
                 list_remove(&q->node);
                 slot_touch_waiter(c->drains->slot.cur, q->broker_id, &now);
-                if (s->n_holders == 0 || s->cluster_stop ||
+                if (s->n_holders == 0 || slot_in_shutdown(s) ||
                     slot_holder_of(c->drains->slot.cur, q->broker_id) || now.mono_ms >= q->until_ms)
                         drain_serve(c, q);
                 else

@@ -189,6 +189,6 @@ enum drain_state drain_state_shown(const struct controller *c, const struct ctx_
         if (b->drain)
                 return b->drain->state;
         if (b->stopping)
-                return shutdown_copy_holds_stops(c) ? DRAIN_WAITING : DRAIN_CLUSTER_STOP;
+                return shutdown_holds_stops(&c->shutdown) ? DRAIN_WAITING : DRAIN_CLUSTER_STOP;
         return b->alive && slot_waiter_of(c->drains->slot.cur, b->id) ? DRAIN_WAITING : DRAIN_NONE;
 }

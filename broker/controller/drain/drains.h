@@ -41,7 +41,7 @@ struct listener_check {
 
 struct drains {
         struct slot slot;
-        struct shutdown_copy copy;
+        struct list held;      /* drain_call: stops that wait for a shutdown to copy the last records */
         int64_t drain_step_us; /* what the last step took, and when it ended */
         int64_t drain_step_at_us;
         struct loop_timer *drain_timer, *stall_timer;

@@ -215,7 +215,7 @@ static void done(struct controller *c, struct ctx_broker *b)
 /* Returns when to look again, 0: nobody is owed anything. */
 static int64_t step(struct controller *c)
 {
-        bool hold = atomic_load(&c->n_drains) > 0 || c->drains->slot.cur->cluster_stop || !ctl_lease(c);
+        bool hold = atomic_load(&c->n_drains) > 0 || slot_in_shutdown(c->drains->slot.cur) || !ctl_lease(c);
         int room = BATCH;
         int64_t next = 0;
 
@@ -224,7 +224,7 @@ static int64_t step(struct controller *c)
                 int32_t left;
                 int n;
 
-                if (!b || !b->alive || b->drain || b->rank != RANK_NORMAL)
+                if (!b || !standing_allows(conditions_of_broker(b), USE_REGAINS_LEADERS, IS_SICK))
                         continue;
                 next = next ? next : LOOK_MS;
                 if (!settled(c, b, hold || b->health.stepped_down || is_stopping(c->drains->slot.cur, b->id)))
@@ -282,7 +282,7 @@ void leader_return_tick(struct controller *c)
 static void note_departure(struct controller *c, const struct ctx_broker *b)
 {
         bool is_planned =
-                b->drain || c->drains->slot.cur->cluster_stop || is_stopping(c->drains->slot.cur, b->id);
+                b->drain || slot_in_shutdown(c->drains->slot.cur) || is_stopping(c->drains->slot.cur, b->id);
 
         if (is_planned || b->n_hosted == 0)
                 return;

@@ -6,15 +6,9 @@
 /* Shorter than the sidecar's request timeout. */
 #define HOLD_MS 4000
 
-static bool is_unproven(const struct controller *c)
-{
-        return c->cluster_stops && copy_tally_at_risk(&c->drains->copy.tally) != 0;
-}
-
 static struct copy_tally count(const struct controller *c)
 {
-        /* Its successor knows nothing of the records that only the failed leader had. */
-        struct copy_tally tally = {.uncounted = c->leader_failed};
+        struct copy_tally tally = {0};
 
         map_for_each (struct ctx_broker, b, c->ctx.brokers) {
                 int64_t uncopied = 0;
@@ -28,7 +22,7 @@ static struct copy_tally count(const struct controller *c)
 
 static struct drain_call *take_held(struct controller *c)
 {
-        struct list *held = &c->drains->copy.held;
+        struct list *held = &c->drains->held;
         struct drain_call *q;
 
         if (!held->next || list_empty(held))
@@ -40,41 +34,26 @@ static struct drain_call *take_held(struct controller *c)
 
 bool shutdown_copy_store(const struct controller *c, struct znode_slot *next)
 {
-        if (!c->cluster_stops || is_unproven(c) || next->records_copied)
-                return false;
-        next->records_copied = true;
-        return true;
-}
-
-bool shutdown_copy_holds_stops(const struct controller *c)
-{
-        const struct shutdown_copy *copy = &c->drains->copy;
-
-        return c->cluster_stops && copy_tally_holds_stops(&copy->tally, c->drains->slot.cur->records_copied,
-                                                          loop_now_ms(c->loop) - copy->since_ms);
+        return shutdown_is_in_effect(&c->shutdown) && !shutdown_needs_count(&c->shutdown) &&
+               slot_advance_shutdown(next, SHUTDOWN_STORED);
 }
 
 void shutdown_copy_update(struct controller *c)
 {
-        struct shutdown_copy *copy = &c->drains->copy;
         struct drain_call *q;
 
-        if (c->cluster_stops != c->drains->slot.cur->cluster_stop) {
-                c->cluster_stops = c->drains->slot.cur->cluster_stop;
-                c->leader_failed = false;
-                copy->since_ms = loop_now_ms(c->loop);
-                copy->tally = (struct copy_tally){.awaits_report = !c->drains->slot.cur->records_copied};
+        if (shutdown_follow(&c->shutdown, c->drains->slot.cur->shutdown, loop_now_ms(c->loop))) {
                 sender_announce_brokers(c);
                 sender_kick_all(c);
         }
-        if (is_unproven(c) && ctl_is_active(c)) {
-                copy->tally = count(c);
-                if (!is_unproven(c))
+        if (shutdown_needs_count(&c->shutdown) && ctl_is_active(c)) {
+                shutdown_count(&c->shutdown, count(c));
+                if (!shutdown_needs_count(&c->shutdown))
                         slot_settle_soon(c);
         }
-        while (!shutdown_copy_holds_stops(c) && (q = take_held(c))) {
+        while (!shutdown_holds_stops(&c->shutdown) && (q = take_held(c))) {
                 /* The shutdown was called off, so this broker has to transfer its leaders after all. */
-                if (!c->cluster_stops && q->ask == ASK_SHUTDOWN)
+                if (!shutdown_is_in_effect(&c->shutdown) && q->ask == ASK_SHUTDOWN)
                         drain_answer_held(c, q);
                 else
                         drain_answer_stop(c, q);
@@ -83,12 +62,12 @@ void shutdown_copy_update(struct controller *c)
 
 void shutdown_copy_tick(struct controller *c)
 {
-        if (!is_unproven(c))
+        if (!shutdown_needs_count(&c->shutdown))
                 return;
         voice_check(c);
         sender_announce_brokers(c); /* the responses carry new counts */
         sender_kick_all(c);
-        list_for_each_safe (it, tmp, &c->drains->copy.held) {
+        list_for_each_safe (it, tmp, &c->drains->held) {
                 struct drain_call *q = list_entry(it, struct drain_call, node);
 
                 if (q->ask == ASK_SHUTDOWN || loop_now_ms(c->loop) < q->until_ms)
@@ -101,14 +80,14 @@ void shutdown_copy_tick(struct controller *c)
 void shutdown_copy_hold(struct controller *c, struct drain_call *q)
 {
         q->until_ms = loop_now_ms(c->loop) + HOLD_MS;
-        list_push_back(&c->drains->copy.held, &q->node);
+        list_push_back(&c->drains->held, &q->node);
         shutdown_copy_update(c);
 }
 
 struct forced_moves shutdown_copy_risk(const struct controller *c, int32_t broker)
 {
         struct forced_moves forced = slot_forced_moves(c, broker);
-        struct copy_tally tally = c->drains->copy.tally;
+        struct copy_tally tally = c->shutdown.tally;
 
         copy_tally_add(&tally, true, forced.records_at_risk);
         forced.records_at_risk = copy_tally_at_risk(&tally);
@@ -119,7 +98,7 @@ void shutdown_copy_forget(struct controller *c)
 {
         struct drain_call *q;
 
-        c->cluster_stops = false;
+        c->shutdown = (struct shutdown){0};
         while ((q = take_held(c)))
                 drain_refuse(q, KAFKA_NOT_CONTROLLER);
 }

@@ -11,18 +11,11 @@
 #include "controller/engine/controller_internal.h"
 #include "controller/model/shutdown_copy_core.h"
 
-struct shutdown_copy {
-        int64_t since_ms;
-        struct copy_tally tally; /* final once nothing is at risk */
-        struct list held;        /* drain_call */
-};
-
 struct drain_call;
 
 /* Follows the slot and the brokers' reports, and responds to the held requests that are due. */
 void shutdown_copy_update(struct controller *c);
 void shutdown_copy_tick(struct controller *c);
-bool shutdown_copy_holds_stops(const struct controller *c);
 /* Adds a new proof to @next. True: it must be written. */
 bool shutdown_copy_store(const struct controller *c, struct znode_slot *next);
 /* Takes over @q, whose broker stops with the cluster. */

@@ -45,7 +45,9 @@ static int32_t count_leaders_owed(const struct controller *c, const struct ctx_b
         int32_t n = 0;
 
         /* No leader returns during a drain, and that drain's broker may be waiting for this one. */
-        if (c->o.no_leadership_return || b->rank != RANK_NORMAL || atomic_load(&c->n_drains) > 0)
+        if (c->o.no_leadership_return ||
+            !standing_allows(conditions_of_broker(b), USE_REGAINS_LEADERS, IS_SICK) ||
+            atomic_load(&c->n_drains) > 0)
                 return 0;
         for (size_t i = 0; i < b->n_hosted; i++) {
                 const struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
@@ -133,7 +135,7 @@ static void say_changes(const struct znode_slot *was, const struct znode_slot *i
                 slog_notice("drain-slot-free", "the drain slot is free again",
                             SL_INT("broker", was->holders[0].broker),
                             SL_STR("drain_id", was->holders[0].drain_id));
-        if (!was->cluster_stop && is->cluster_stop)
+        if (!slot_in_shutdown(was) && slot_in_shutdown(is))
                 slog_warning("cluster-stop",
                              "cluster shutdown: no broker waits for the drain slot, and no leadership moves",
                              SL_INT("brokers", is->n_holders));
@@ -485,7 +487,7 @@ int slot_init(struct controller *c)
 
         list_init(&s->ops);
         list_init(&s->parked);
-        list_init(&c->drains->copy.held);
+        list_init(&c->drains->held);
         s->settle = (struct slot_op){.apply = settle_apply, .done = settle_done};
         s->cur = calloc(1, sizeof(*s->cur));
         s->next = calloc(1, sizeof(*s->next));
@@ -505,8 +507,7 @@ void slot_forget(struct controller *c)
         drain_refuse_parked(c);
         client_listener_forget(c);
         if (s->cur)
-                s->cur->n_holders = s->cur->n_waiting = s->cur->n_ended = s->cur->n_due = s->cur->n_failures =
-                        s->cur->cluster_stop = 0;
+                memset(s->cur, 0, sizeof(*s->cur));
         s->exists = false;
         s->demotions.n = 0;
         s->version = 0;

@@ -69,12 +69,7 @@ static int members_of(const struct controller *c, const struct ctx_partition *p,
         for (uint16_t i = 0; i < p->n_slots && n < ZNODE_MAX_REPLICAS; i++)
                 ret[n++] = (struct isr_member){.id = p->slots[i].broker_id,
                                                .epoch = p->slots[i].broker->epoch,
-                                               .assigned = true,
-                                               .alive = p->slots[i].broker->alive && !p->slots[i].dir_offline,
-                                               .sick = ctx_slot_is_sick(&p->slots[i]),
-                                               /* KAFKA-1097: what leaves must not come in again */
-                                               .draining = p->slots[i].broker->drain ||
-                                                           (p->finishing && p->slots[i].removing)};
+                                               .conditions = conditions_of_slot(p, &p->slots[i])};
         for (int32_t i = 0; i < p->n_isr && n < ZNODE_MAX_REPLICAS; i++) {
                 const struct ctx_broker *b = ctx_broker(&c->ctx, p->isr[i]);
                 bool known = false;
@@ -83,7 +78,7 @@ static int members_of(const struct controller *c, const struct ctx_partition *p,
                         known = known || ret[k].id == p->isr[i];
                 if (!known)
                         ret[n++] = (struct isr_member){
-                                .id = p->isr[i], .epoch = b ? b->epoch : -1, .alive = b && b->alive};
+                                .id = p->isr[i], .epoch = b ? b->epoch : -1, .conditions = IS_UNASSIGNED};
         }
         return n;
 }

@@ -22,6 +22,7 @@
 #include "controller/controller.h"
 #include "controller/engine/events.h"
 #include "controller/model/context.h"
+#include "controller/model/shutdown_copy_core.h"
 
 /*
  *                     registered              gone              won             loaded
@@ -145,8 +146,7 @@ struct controller {
         struct reported health;
         struct topic_settings settings;
         bool defaults_unknown;     /* this broker cannot read its dynamic settings */
-        bool cluster_stops;        /* announced in every UpdateMetadata */
-        bool leader_failed;        /* since that last changed, a leader was replaced without a transfer */
+        struct shutdown shutdown;  /* announced in every UpdateMetadata */
         struct map *topic_watches; /* topic name -> watched; of any term */
         size_t topic_watch_bytes;
         size_t topic_poll; /* the partition index at which the search for unwatched topics goes on */
@@ -347,7 +347,7 @@ void sender_brokers_changed(struct sender *s);
 void sender_tell_refused(struct controller *c);
 void sender_kick(struct sender *s);         /* send if something waits and nothing is under way */
 void sender_kick_all(struct controller *c); /* new leaders' brokers first, draining ones last (D6) */
-/* Whether the broker has responded to c->cluster_stops, and has taken no role since. *ret: its count. */
+/* Whether the broker has responded to the shutdown, and has taken no role since. *ret: its count. */
 bool sender_uncopied_records(const struct sender *s, int64_t *ret);
 bool sender_settings_unknown(const struct sender *s); /* on its broker; accepts NULL */
 bool sender_may_transfer(const struct sender *s);     /* false: the broker is known to ignore announcements */

@@ -101,7 +101,8 @@ enum move_action moves_admit(struct controller *c, struct ctx_partition *p, cons
         enum move_action action;
 
         if (!leader || !is_planned(leader, to->kind)) {
-                c->leader_failed |= p->leader >= 0 && to->leader != p->leader && p->n_slots > 1;
+                if (p->leader >= 0 && to->leader != p->leader && p->n_slots > 1)
+                        shutdown_note_failed_leader(&c->shutdown);
                 /* The drain that wanted the move would otherwise report a clean transfer. */
                 if (to->leader >= 0 && to->leader != p->leader &&
                     move_is_cut_short(&p->move, to->leader, leader && leader->drain))

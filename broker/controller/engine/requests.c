@@ -224,7 +224,7 @@ static int fill_um(struct ctx_partition *p, struct arena *a,
         for (uint16_t i = 0; i < p->n_slots; i++) {
                 const struct ctx_slot *s = &p->slots[i];
 
-                if (s->broker->alive && !s->dir_offline && !s->broker->drain)
+                if (standing_allows(conditions_of_slot(p, s), USE_IS_ADVERTISED, 0))
                         continue;
                 if (!ret->offline_replicas.items)
                         ret->offline_replicas.items = arena_alloc(a, p->n_slots, sizeof(int32_t));
@@ -280,7 +280,7 @@ int request_um(struct controller *c, const struct ctx_broker *to, struct ctx_par
                         return -ENOMEM;
                 ret->topic_states.items[ret->topic_states.n - 1].partition_states.n++;
         }
-        ret->cluster_stops = c->cluster_stops;
+        ret->cluster_stops = shutdown_is_in_effect(&c->shutdown);
         return um_brokers(c, a, ret);
 }
 

@@ -653,7 +653,7 @@ static int send_items(struct sender *s)
 
         arena_init(&a, 0);
         s->sent_brokers = s->kind == KIND_UM;
-        s->sent_cluster_stops = s->kind == KIND_UM && c->cluster_stops;
+        s->sent_cluster_stops = s->kind == KIND_UM && shutdown_is_in_effect(&c->shutdown);
         s->counted = s->counted && s->sent_cluster_stops;
         s->sent_full = s->kind == KIND_LAI && s->full_due;
         if (s->kind == KIND_LAI)

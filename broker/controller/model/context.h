@@ -10,6 +10,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/uuid.h"
+#include "controller/model/conditions.h"
 #include "controller/model/election_core.h"
 #include "controller/model/index_queue.h"
 #include "controller/model/move_core.h"

@@ -1,6 +1,7 @@
 /* Elections; see the header. Pure. */
 #include "controller/model/election_core.h"
 
+#include "controller/model/conditions.h"
 #include "controller/model/epoch_core.h"
 #include "controller/model/recovery_core.h"
 
@@ -38,6 +39,14 @@ static bool in_isr(const struct election_input *in, int32_t id)
 static bool serves(const struct election_replica *r)
 {
         return r && r->alive && !r->bounced;
+}
+
+/* Only a member of the ISR has every committed record, and a new partition has none. */
+static bool is_candidate(const struct election_input *in, const struct election_replica *r,
+                         enum replica_use use, unsigned tolerated)
+{
+        return (use == USE_LEADS_NEW || in_isr(in, r->id)) &&
+               standing_allows(conditions_of_replica(r), use, tolerated);
 }
 
 static void keep_isr(const struct election_input *in, struct election_result *ret)
@@ -119,14 +128,13 @@ static void shrink_isr(const struct election_input *in, int32_t leader, bool new
  * only when there is nobody else. */
 static void decide_new(const struct election_input *in, struct election_result *ret)
 {
-        enum { FIT, ALSO_SICK, ALSO_DRAINING };
+        static const unsigned tolerated[] = {0, IS_SICK, ~0U};
 
-        for (int pass = FIT; pass <= ALSO_DRAINING && ret->n_isr == 0; pass++)
+        for (size_t pass = 0; pass < ARRAY_SIZE(tolerated) && ret->n_isr == 0; pass++)
                 for (int i = 0; i < in->n_replicas && ret->n_isr < ZNODE_MAX_REPLICAS; i++) {
                         const struct election_replica *r = &in->replicas[i];
 
-                        if (r->assigned && r->alive && (pass >= ALSO_SICK || !r->sick) &&
-                            (pass >= ALSO_DRAINING || !r->draining))
+                        if (is_candidate(in, r, USE_LEADS_NEW, tolerated[pass]))
                                 ret->isr[ret->n_isr++] = r->id;
                 }
         if (ret->n_isr == 0)
@@ -157,9 +165,8 @@ static const struct election_replica *offline_candidate(const struct election_in
                 for (int i = 0; i < in->n_replicas; i++) {
                         const struct election_replica *r = &in->replicas[i];
 
-                        if (r->assigned && serves(r) && !r->draining && in_isr(in, r->id) &&
-                            r->sick == sick && (with_leaving || !r->leaving) &&
-                            (!best || is_better_replacement(r, best)))
+                        if (is_candidate(in, r, USE_LEADS, with_leaving ? IS_SICK | IS_LEAVING : IS_SICK) &&
+                            r->sick == sick && (!best || is_better_replacement(r, best)))
                                 best = r;
                 }
         return best;
@@ -237,8 +244,8 @@ static const struct election_replica *handover_candidate(const struct election_i
         for (int i = 0; i < in->n_replicas; i++) {
                 const struct election_replica *r = &in->replicas[i];
 
-                if (!r->assigned || !serves(r) || r->draining || r->leaving || r->id == in->leader ||
-                    !in_isr(in, r->id) || r->sick != sick)
+                if (!is_candidate(in, r, USE_TAKES_OVER, IS_SICK | IS_UNHEARD) || r->id == in->leader ||
+                    r->sick != sick)
                         continue;
                 if (r->voice != VOICE_HEARD) {
                         if (!silent || r->voice < silent->voice)
@@ -283,9 +290,8 @@ const struct election_replica *election_preferred(const struct election_input *i
 {
         const struct election_replica *r = in->n_replicas > 0 ? &in->replicas[0] : NULL;
 
-        if (!r || r->rank != RANK_NORMAL || is_worse(in, r, in->leader))
-                return NULL;
-        return r->assigned && serves(r) && !r->draining && !r->leaving && in_isr(in, r->id) ? r : NULL;
+        return r && is_candidate(in, r, USE_REGAINS_LEADERS, IS_SICK) && !is_worse(in, r, in->leader) ? r
+                                                                                                      : NULL;
 }
 
 /* Who takes over from a leader that serves; NULL: it stays. The order is the order of importance. */

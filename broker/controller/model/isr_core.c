@@ -46,10 +46,8 @@ static bool eligible(const struct isr_current *cur, const struct isr_proposal *p
 
         if (ids_contain(cur->isr, cur->n_isr, p->isr[i]))
                 return true;
-        if (!m->assigned || !m->alive || m->draining)
-                return false;
-        /* The next election would remove it again. Under a sick leader it stays, so there it may join. */
-        if (m->sick && !member(cur, cur->leader)->sick)
+        /* The next election would remove a sick replica again, except under a sick leader. */
+        if (!standing_allows(m->conditions, USE_JOINS_ISR, member(cur, cur->leader)->conditions & IS_SICK))
                 return false;
         return !p->epochs || p->epochs[i] == -1 || p->epochs[i] == m->epoch;
 }

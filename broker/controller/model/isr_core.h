@@ -4,11 +4,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "controller/model/standing_core.h"
+
 struct isr_member { /* what the controller knows of one broker that matters to the partition */
         int32_t id;
         int64_t epoch;
-        bool assigned, alive, draining;
-        bool sick; /* see struct election_replica */
+        unsigned conditions; /* enum replica_condition */
 };
 
 struct isr_current {

@@ -5,6 +5,20 @@
 #include <string.h>
 
 #include "controller/model/relapse_core.h"
+
+bool slot_in_shutdown(const struct znode_slot *s)
+{
+        return s->shutdown != SHUTDOWN_OFF;
+}
+
+bool slot_advance_shutdown(struct znode_slot *s, enum shutdown_event event)
+{
+        enum shutdown_phase before = s->shutdown;
+
+        s->shutdown = shutdown_next(before, event);
+        return s->shutdown != before;
+}
+
 struct slot_holder *slot_holder_of(struct znode_slot *s, int32_t broker)
 {
         for (size_t i = 0; i < s->n_holders; i++)
@@ -18,7 +32,8 @@ const struct slot_holder *slot_ahead_of(const struct znode_slot *s, int32_t brok
         for (size_t i = 0; i < s->n_holders; i++)
                 if (s->holders[i].broker == broker && s->holders[i].concurrent)
                         return NULL;
-        return s->n_holders > 1 && !s->cluster_stop && s->holders[0].broker != broker ? &s->holders[0] : NULL;
+        return s->n_holders > 1 && !slot_in_shutdown(s) && s->holders[0].broker != broker ? &s->holders[0]
+                                                                                          : NULL;
 }
 
 /* A roll takes the slot from all holders if the one that it is shown is down, so one that still runs comes
@@ -100,7 +115,7 @@ static void remove_holder(struct znode_slot *s, size_t i)
         s->n_holders--;
         memmove(&s->holders[i], &s->holders[i + 1], (s->n_holders - i) * sizeof(s->holders[0]));
         if (s->n_holders == 0)
-                s->cluster_stop = false;
+                (void)slot_advance_shutdown(s, SHUTDOWN_ENDED);
 }
 
 static void remove_waiter(struct znode_slot *s, int32_t broker)
@@ -276,7 +291,7 @@ static enum stop_cause find_slot_cause(const struct znode_slot *s, const struct 
 {
         bool only_leaders = true;
 
-        if (s->cluster_stop)
+        if (slot_in_shutdown(s))
                 return CAUSE_CLUSTER_SHUTDOWN;
         for (const struct slot_holder *h = s->holders; h < s->holders + s->n_holders; h++) {
                 if (h->broker == a->broker)
@@ -370,7 +385,7 @@ static enum slot_verdict take_again(struct znode_slot *s, struct slot_holder *ow
         enum slot_verdict verdict;
         struct ruling ruling;
 
-        if (same_life && (s->cluster_stop || strcmp(own->drain_id, a->drain_id) == 0)) {
+        if (same_life && (slot_in_shutdown(s) || strcmp(own->drain_id, a->drain_id) == 0)) {
                 lease_anew(own, now);
                 return SLOT_GRANTED;
         }
@@ -416,16 +431,16 @@ enum slot_verdict slot_take(struct znode_slot *s, const struct slot_ask *a, cons
         *ret_holder = NULL;
         if (slot_id_is_over(s, a->broker, a->named_epoch, a->drain_id))
                 return SLOT_OVER;
-        s->records_copied &= s->cluster_stop; /* each shutdown needs its own proof */
-        s->cluster_stop = s->cluster_stop || a->cluster_stop;
+        if (a->cluster_stop)
+                (void)slot_advance_shutdown(s, SHUTDOWN_DECLARED);
         if (own)
                 return take_again(s, own, a, now, ret_holder);
         note_waiter(s, a, now);
         if (find_shutdown(s, peers, n_peers, a->some_missing, now) == SHUTDOWN_DETECTED)
-                s->cluster_stop = true;
+                (void)slot_advance_shutdown(s, SHUTDOWN_DECLARED);
         ruling = rule(s, a, now);
         if (ruling.decision == RULING_GO) {
-                if (a->replace && !s->cluster_stop)
+                if (a->replace && !slot_in_shutdown(s))
                         evict_all(s, a, now);
                 return grant(s, a, now);
         }
@@ -485,7 +500,7 @@ static bool settle_holder(struct znode_slot *s, struct slot_holder *h, const str
         if (p && p->epoch > h->epoch) { /* D2: a newer life ends the drain */
                 note_end(s, h, SLOT_END_RETURNED, "its broker has started again", now);
                 h->epoch = p->epoch;
-                *ret_over = s->cluster_stop; /* the cluster is being started again: nothing to wait for */
+                *ret_over = slot_in_shutdown(s); /* the cluster is being started again: nothing to wait for */
                 return set_holder_state(h, SLOT_RETURNING, now);
         }
         if (!p)
@@ -546,7 +561,7 @@ bool slot_settle(struct znode_slot *s, const struct slot_peer *peers, size_t n_p
                 bool over = false;
 
                 changed |= settle_holder(s, h, peer_of(peers, n_peers, h->broker), now, &over);
-                started |= over && s->cluster_stop;
+                started |= over && slot_in_shutdown(s);
                 if (!over && now->mono_ms >= h->until_ms) {
                         note_end(s, h, SLOT_END_EXPIRED, "its lease ran out", now);
                         over = changed = true;
@@ -559,7 +574,7 @@ bool slot_settle(struct znode_slot *s, const struct slot_peer *peers, size_t n_p
                 i++;
         }
         if (started)
-                s->cluster_stop = false;
+                (void)slot_advance_shutdown(s, SHUTDOWN_ENDED);
         return changed;
 }
 
@@ -567,7 +582,7 @@ bool slot_release_empty(struct znode_slot *s, int32_t broker, const struct slot_
 {
         const struct slot_holder *h = slot_holder_of(s, broker);
 
-        if (!h || h->state != SLOT_DOWN || s->cluster_stop)
+        if (!h || h->state != SLOT_DOWN || slot_in_shutdown(s))
                 return false;
         /* No new kind of end: an older controller would reject the whole znode. */
         note_end(s, h, SLOT_END_RETURNED, "its broker is stopped and hosts no replicas", now);
@@ -603,7 +618,7 @@ static bool undo_waiting(struct znode_slot *s, int32_t broker, const char *note,
 bool slot_undo(struct znode_slot *s, int32_t broker, const char *note, const struct slot_now *now)
 {
         bool waited = undo_waiting(s, broker, note, now);
-        bool calls_off = s->cluster_stop, changed = waited || calls_off;
+        bool calls_off = slot_in_shutdown(s), changed = waited || calls_off;
 
         /* One undo calls a cluster shutdown off for every broker that still runs. */
         for (struct slot_holder *h = s->holders; h < s->holders + s->n_holders; h++) {
@@ -613,7 +628,7 @@ bool slot_undo(struct znode_slot *s, int32_t broker, const char *note, const str
                 (void)set_holder_state(h, SLOT_RETURNING, now);
                 h->undone = changed = true;
         }
-        s->cluster_stop = false;
+        (void)slot_advance_shutdown(s, SHUTDOWN_ENDED);
         return changed;
 }
 

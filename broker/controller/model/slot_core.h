@@ -20,6 +20,7 @@
  * controller makes of a slot that another one has written. */
 #pragma once
 
+#include "controller/model/shutdown_copy_core.h"
 #include "stop/host_stop_core.h"
 #include "stop/queue_core.h"
 #include "stop/return_core.h"
@@ -73,12 +74,16 @@ struct slot_ask {
 };
 
 enum slot_verdict {
-        SLOT_GRANTED, /* with s->cluster_stop: stop, nothing needs to be moved */
+        SLOT_GRANTED, /* in a shutdown: stop, nothing needs to be moved */
         SLOT_HELD,    /* *ret_holder has it, or NULL: another's turn; who asks is noted as waiting */
         SLOT_UNSAFE,  /* it is free, but D4 holds the broker up; who asks is noted as waiting */
         SLOT_OVER,    /* a drain with that id has ended: the request is late */
         SLOT_FULL,    /* no room to write it down */
 };
+
+bool slot_in_shutdown(const struct znode_slot *s);
+/* True: @s has changed. */
+bool slot_advance_shutdown(struct znode_slot *s, enum shutdown_event event);
 
 /* Whether the broker of @a may stop beside the holders. */
 bool slot_may_share(const struct znode_slot *s, const struct slot_ask *a, const struct slot_now *now);

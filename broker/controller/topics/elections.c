@@ -76,7 +76,8 @@ static bool preferred_fits(const struct controller *c, const struct ctx_partitio
 static bool anybody_fits(const struct ctx_partition *p)
 {
         for (uint16_t i = 0; i < p->n_slots; i++)
-                if (p->slots[i].broker->alive && !p->slots[i].dir_offline && !p->slots[i].broker->drain)
+                if (standing_allows(conditions_of_slot(p, &p->slots[i]), USE_LEADS,
+                                    IS_LEAVING | IS_SICK | IS_BOUNCED))
                         return true;
         return false;
 }

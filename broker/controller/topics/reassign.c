@@ -116,10 +116,9 @@ static bool target_can_lead(const struct ctx_partition *p)
 {
         for (uint16_t i = 0; i < p->n_slots; i++) {
                 const struct ctx_slot *s = &p->slots[i];
-                const struct ctx_broker *b = s->broker;
+                unsigned tolerated = p->leader == s->broker_id ? IS_SICK | IS_UNHEARD : 0;
 
-                if (!s->removing && b->alive && !b->drain && !s->dir_offline && !s->bounced &&
-                    (p->leader == s->broker_id || (!b->stopping && b->voice == VOICE_HEARD)) &&
+                if (!s->removing && standing_allows(conditions_of_slot(p, s), USE_TAKES_OVER, tolerated) &&
                     ctx_in_isr(p, s->broker_id))
                         return true;
         }
@@ -143,15 +142,14 @@ static bool removal_is_safe(const struct ctx_partition *p)
         for (uint16_t i = 0; i < p->n_slots; i++) {
                 const struct ctx_slot *s = &p->slots[i];
                 bool in_isr = ctx_in_isr(p, s->broker_id);
-                bool serves = s->broker->alive && !s->dir_offline && !s->bounced && !ctx_slot_is_sick(s);
                 /* The stop of a draining broker may have been allowed because of a replica that leaves. */
-                bool stops = s->broker->drain || s->broker->stopping;
+                bool stays = standing_allows(conditions_of_slot(p, s), USE_TAKES_OVER, IS_UNHEARD);
 
                 if (s->removing) {
                         deletes_complete_copy |= (in_isr || s->eligible) && !s->damaged;
                 } else {
                         n_target++;
-                        n_reliable += in_isr && serves && !stops;
+                        n_reliable += in_isr && stays;
                 }
         }
         /* A target that is smaller than min.insync.replicas is the operator's explicit choice. */

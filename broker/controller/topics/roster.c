@@ -8,7 +8,8 @@ static enum presence presence_of(const struct ctx_broker *b)
 {
         if (!b || !b->alive)
                 return PRESENCE_OFFLINE;
-        return b->drain || b->health.stepped_down ? PRESENCE_WITHDRAWN : PRESENCE_SERVING;
+        return standing_allows(conditions_of_broker(b), USE_GETS_REPLICAS, 0) ? PRESENCE_SERVING
+                                                                              : PRESENCE_WITHDRAWN;
 }
 
 static bool keeps_replicas(const struct controller *c, const struct ctx_broker *b)

@@ -12,11 +12,11 @@
  * assigned. */
 static const int32_t isr[] = {1, 2};
 static const struct isr_member members[] = {
-        {.id = 1, .epoch = 11, .assigned = true, .alive = true},
-        {.id = 2, .epoch = 12, .assigned = true, .alive = true},
-        {.id = 3, .epoch = 13, .assigned = true, .alive = true},
-        {.id = 4, .epoch = 14, .assigned = true, .alive = true, .draining = true},
-        {.id = 5, .epoch = -1, .assigned = true},
+        {.id = 1, .epoch = 11},
+        {.id = 2, .epoch = 12},
+        {.id = 3, .epoch = 13},
+        {.id = 4, .epoch = 14, .conditions = IS_DRAINING},
+        {.id = 5, .epoch = -1, .conditions = IS_OFFLINE},
 };
 static const struct isr_current current = {.leader = 1,
                                            .leader_epoch = 5,
@@ -110,9 +110,9 @@ static void proposals_are_judged_in_kafkas_order(void **state)
 static void members_that_stay_are_not_judged(void **state)
 {
         const struct isr_member with_dead[] = {
-                {.id = 1, .epoch = 11, .assigned = true, .alive = true, .draining = true},
-                {.id = 2, .epoch = -1, .assigned = true},
-                {.id = 3, .epoch = 13, .assigned = true, .alive = true},
+                {.id = 1, .epoch = 11, .conditions = IS_DRAINING},
+                {.id = 2, .epoch = -1, .conditions = IS_OFFLINE},
+                {.id = 3, .epoch = 13},
         };
         const int32_t isr3[] = {1, 2, 3}, shrunk[] = {1, 2}, grown[] = {1, 2, 3};
         struct isr_current cur = {.leader = 1, .isr = isr3, .n_isr = 3, .members = with_dead, .n_members = 3};
@@ -182,9 +182,9 @@ static void a_sick_replica_joins_only_a_sick_leader(void **state)
         (void)state;
         cur.members = sick;
         cur.n_members = 3;
-        sick[2].sick = true;
+        sick[2].conditions = IS_SICK;
         assert_int_equal(isr_proposal_check(&cur, &p, &unchanged), KAFKA_INELIGIBLE_REPLICA);
-        sick[0].sick = true;
+        sick[0].conditions = IS_SICK;
         assert_int_equal(isr_proposal_check(&cur, &p, &unchanged), KAFKA_NONE);
 }
 

@@ -620,7 +620,7 @@ static void when_all_live_brokers_ask_nobody_waits_and_nothing_moves(void **stat
         }
         assert_int_equal(state_of(c, "t", 0).leader, 3);
         read_slot(&slot);
-        assert_true(slot.cluster_stop);
+        assert_true(slot.shutdown != SHUTDOWN_OFF);
         assert_int_equal(slot.n_holders, 3);
 }
 

@@ -285,14 +285,14 @@ static void all_within_ten_seconds_are_a_cluster_stop_and_two_of_three_are_not(v
         pass(9000);
         assert_int_equal(take(2, "b"), SLOT_HELD);
         assert_int_equal(take(3, "c"), SLOT_GRANTED);
-        assert_true(s->cluster_stop);
+        assert_true(slot_in_shutdown(s));
         assert_int_equal(take(2, "b"), SLOT_GRANTED);
         assert_int_equal(s->n_holders, 3);
         /* the cluster is started again: nothing is left to wait for */
         for (int i = 0; i < 3; i++)
                 peers[i].epoch = 300 + i;
         assert_true(settle());
-        assert_false(s->cluster_stop);
+        assert_false(slot_in_shutdown(s));
         assert_int_equal(s->n_holders, 0);
 }
 
@@ -378,7 +378,7 @@ static void an_empty_broker_does_not_end_a_cluster_shutdown(void **state)
         n_peers = 2;
         assert_true(settle());
         assert_false(slot_release_empty(s, 3, &now));
-        assert_true(s->cluster_stop);
+        assert_true(slot_in_shutdown(s));
 }
 
 static void leadership_is_due_to_the_brokers_in_an_older_controllers_slot(void **state)
@@ -496,7 +496,7 @@ static void the_holder_can_declare_a_shutdown_under_another_drain_id(void **stat
         (void)state;
         (void)take(1, "a");
         assert_int_equal(take_as((struct slot_ask){.broker = 1, .cluster_stop = true}, "b"), SLOT_GRANTED);
-        assert_true(s->cluster_stop);
+        assert_true(slot_in_shutdown(s));
 }
 
 int main(void)

@@ -427,7 +427,7 @@ static void the_drain_slot_round_trips_with_any_text(void **state)
 
         (void)state;
         assert_true(s && got);
-        s->cluster_stop = true;
+        s->shutdown = SHUTDOWN_PROVEN;
         for (s->n_holders = 0; s->n_holders < 3; s->n_holders++)
                 s->holders[s->n_holders] = h;
         s->waiting[s->n_waiting++] = (struct slot_waiter){.broker = 2, .epoch = 43, .since_ms = 9};
@@ -435,7 +435,8 @@ static void the_drain_slot_round_trips_with_any_text(void **state)
                 (struct slot_ended){.drain_id = "old", .note = "why", .epoch = 5, .how = SLOT_END_REPLACED};
         assert_int_equal(znode_slot_encode(s, &out), 0);
         assert_int_equal(znode_slot_decode((const char *)out.data, out.len, got), 0);
-        assert_true(got->cluster_stop && got->n_holders == 3 && got->n_waiting == 1 && got->n_ended == 1);
+        assert_true(got->shutdown == SHUTDOWN_PROVEN && got->n_holders == 3 && got->n_waiting == 1 &&
+                    got->n_ended == 1);
         assert_string_equal(got->holders[2].drain_id, h.drain_id);
         assert_string_equal(got->holders[2].reason, h.reason);
         assert_int_equal(got->holders[2].state, SLOT_RETURNING);
