@@ -15,10 +15,11 @@
 struct controller;
 struct admin;
 
-struct admin_broker_status { /* of this broker, for GET /v1/broker */
-        const char *state;   /* "starting" "running" "draining" "stopping" */
-        int64_t epoch;       /* -1: not registered */
-        int64_t started_ms;  /* wall clock, of the process: tells one life from the next */
+struct admin_broker_status {       /* of this broker, for GET /v1/broker */
+        const char *state;         /* "starting" "running" "draining" "stopping" */
+        int64_t epoch;             /* -1: not registered */
+        int64_t started_ms;        /* wall clock, of the process: tells one life from the next */
+        int64_t abandoned_records; /* see last_records_abandoned(); read after `leaders` */
         int32_t leaders, leaders_rf1, replicas, under_replicated, offline;
         bool in_sync; /* every replica here is in its ISR */
         bool zookeeper_connected, lease_valid;

@@ -34,3 +34,8 @@ bool last_records_are_counted(struct replica_manager *m)
 {
         return atomic_load(&m->env.cluster_stops);
 }
+
+int64_t last_records_abandoned(struct replica_manager *m)
+{
+        return atomic_load(&m->abandoned);
+}

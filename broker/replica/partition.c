@@ -96,6 +96,7 @@ void partition_go_offline(struct partition *p, int r)
                    "a replica is offline after an I/O error; check the disk and restart the broker",
                    SL_MESSAGE_ID("91aeec786cd4432c97064aa20954cda7"), SL_STR("topic", p->topic),
                    SL_INT("partition", p->index), SL_ERR(r));
+        partition_count_abandoned(p, SUCCESSOR_UNKNOWN);
         partition_set_role(p, REPLICA_OFFLINE);
         if (p->env->went_offline)
                 p->env->went_offline(p->env->userdata);
@@ -356,6 +357,7 @@ static int apply_locked(struct partition *p, const struct partition_assignment *
         else if (outcome == PARTITION_FOLLOWS) {
                 p->caught_up = false;
                 p->leader_hw = -1;
+                partition_count_abandoned(p, a->leader);
                 partition_set_role(p, REPLICA_FOLLOWER);
         }
         return 0;
@@ -399,6 +401,8 @@ bool partition_is_unclaimed(struct partition *p, const struct uuid *topic_id, in
  * changes that we have not heard of behind it. */
 static void stop_locked(struct partition *p, int32_t leader_epoch)
 {
+        if (leader_epoch >= 0) /* otherwise its topic is being deleted */
+                partition_count_abandoned(p, SUCCESSOR_ANNOUNCED);
         partition_set_role(p, REPLICA_NONE);
         if (p->leader_epoch < 0 || leader_epoch <= p->leader_epoch)
                 return;
@@ -421,12 +425,13 @@ int16_t partition_stop(struct partition *p, int32_t leader_epoch)
         return error;
 }
 
-bool partition_step_down(struct partition *p)
+bool partition_step_down(struct partition *p, int32_t successor)
 {
         bool led;
 
         pthread_mutex_lock(&p->lock);
         led = p->role == REPLICA_LEADER;
+        partition_count_abandoned(p, successor);
         if (led)
                 partition_set_role(p, REPLICA_NONE);
         pthread_mutex_unlock(&p->lock);

@@ -39,6 +39,7 @@ struct partition_env { /* the same for all partitions of a broker; outlives them
         atomic_bool cluster_stops;       /* see replica/last_records.h */
         atomic_bool *consumed;           /* set with any partition's consumed_offset. NULL allowed */
         _Atomic int32_t *n_loading;      /* partitions with `loading` set */
+        _Atomic int64_t *abandoned;      /* see last_records_abandoned(). NULL allowed */
         _Atomic int64_t *transfer_ms;    /* see replica_manager_transfer_ms() */
         void *userdata;
 };
@@ -180,7 +181,7 @@ bool partition_follows_before(struct partition *p, int32_t leader_epoch);
 /* StopReplica: lead and follow nothing; the HW stays known (KAFKA-858). @leader_epoch -1, -2: always; else
  * FENCED_LEADER_EPOCH when ours is newer; equal is accepted (KAFKA-13972). */
 int16_t partition_stop(struct partition *p, int32_t leader_epoch);
-bool partition_step_down(struct partition *p); /* was it a leader? */
+bool partition_step_down(struct partition *p, int32_t successor); /* was it a leader? */
 
 /* --- leader: produce --- */
 struct partition_append {

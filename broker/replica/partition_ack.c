@@ -96,3 +96,10 @@ bool partition_cancel_transfer(struct partition *p, int32_t leader_epoch)
         pthread_mutex_unlock(&p->lock);
         return cancelled;
 }
+
+void partition_count_abandoned(const struct partition *p, int32_t successor)
+{
+        /* The only replica keeps its records, because no other can lead meanwhile. */
+        if (p->role == REPLICA_LEADER && p->leader.n_replicas > 1 && p->env->abandoned)
+                atomic_fetch_add(p->env->abandoned, transfer_abandoned(&p->transfer, &p->leader, successor));
+}

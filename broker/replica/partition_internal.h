@@ -10,6 +10,8 @@ static inline void partition_changed(struct partition *p)
         atomic_fetch_add_explicit(&p->changes, 1, memory_order_release);
 }
 void partition_set_role(struct partition *p, enum replica_role role);
+/* Before a leader takes another role: counts what @successor lacks. See transfer_abandoned(). */
+void partition_count_abandoned(const struct partition *p, int32_t successor);
 void partition_set_loading(struct partition *p, bool loading);
 typedef __typeof__(partition_log_append_leader) log_append_fn;
 void partition_append_locked(struct partition *p, log_append_fn *append, uint8_t *data, size_t len,

@@ -423,6 +423,7 @@ int replica_manager_new(const struct replica_options *o, const struct replica_op
                                         .consumed = &m->consumed,
                                         .n_loading = &m->n_loading,
                                         .transfer_ms = &m->transfer_ms,
+                                        .abandoned = &m->abandoned,
                                         .userdata = m};
         m->offline_task = (struct loop_task){.fn = on_offline, .userdata = m};
         m->disks_task = (struct loop_task){.fn = on_disks, .userdata = m};
@@ -506,7 +507,7 @@ static void step_down_all(struct replica_manager *m, int32_t *ret_n)
         if (replica_snapshot(m, &s) < 0)
                 return; /* the lease and the closed flag still keep us from serving */
         for (size_t i = 0; i < s.n; i++) {
-                if (!partition_step_down(s.items[i]))
+                if (!partition_step_down(s.items[i], SUCCESSOR_UNKNOWN))
                         continue;
                 (*ret_n)++;
                 replica_check_waiting(s.items[i]);
@@ -544,7 +545,7 @@ void replica_manager_depose(struct replica_manager *m, const char *topic, int32_
         if (!later)
                 return;
         metadata_cache_lead(m->metadata, wire_str(topic), partition, leader, leader_epoch);
-        if (partition_step_down(p))
+        if (partition_step_down(p, leader))
                 replica_check_waiting(p);
 }
 

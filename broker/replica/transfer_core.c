@@ -64,3 +64,14 @@ bool transfer_may_ack(const struct transfer *t, const struct leader *l, int64_t 
         /* Also after the seal has expired: the controller's write may still be in flight. */
         return !t->active || successor_end(t, l) >= end_offset;
 }
+
+int64_t transfer_abandoned(const struct transfer *t, const struct leader *l, int32_t successor)
+{
+        const struct transfer actual = {
+                .successor = successor == SUCCESSOR_ANNOUNCED && t->active ? t->successor : successor};
+
+        /* It has reached the first mark, and no later write was acknowledged before it had that too. */
+        if (t->active && t->successor == actual.successor && t->sealed_until_ms != 0)
+                return 0;
+        return MAX(t->unprotected_end - successor_end(&actual, l), INT64_C(0));
+}

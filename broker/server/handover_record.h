@@ -7,13 +7,14 @@
 
 struct handover_record { /* embed; zeroed */
         int64_t started_real_ms, started_mono_ms;
-        int32_t leaders;         /* with RF > 1, when it began */
-        char reason[64];         /* why the broker was told to stop */
-        char trouble[160];       /* why the last attempt did not complete; "": it did */
-        char consequence[400];   /* what this stop means for the cluster although it was handed over; "":
-                                    nothing */
-        int32_t forced_moves;    /* as last reported by the controller, as is the next */
-        int64_t records_at_risk; /* -1: unknown */
+        int32_t leaders;          /* with RF > 1, when it began */
+        char reason[64];          /* why the broker was told to stop */
+        char trouble[160];        /* why the last attempt did not complete; "": it did */
+        char consequence[400];    /* what this stop means for the cluster although it was handed over; "":
+                                     nothing */
+        int32_t forced_moves;     /* as last reported by the controller, as is the next */
+        int64_t records_at_risk;  /* -1: unknown */
+        int64_t abandoned_before; /* last_records_abandoned() when it began */
 };
 
 void handover_record_begin(struct handover_record *r, const char *reason, int32_t leaders);

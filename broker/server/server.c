@@ -1,5 +1,6 @@
 /* States of the broker as a whole, and what other modules ask of the composition root. */
 #include "replica/backlog.h"
+#include "replica/last_records.h"
 #include "server/server_internal.h"
 
 #include <errno.h>
@@ -96,6 +97,7 @@ static void on_broker_status(struct admin_broker_status *ret, void *userdata)
                 .state = state_name(__atomic_load_n(&s->state, __ATOMIC_ACQUIRE)),
                 .epoch = atomic_load(&s->broker_epoch),
                 .started_ms = s->started_real_ms,
+                .abandoned_records = last_records_abandoned(s->replicas),
                 .leaders = leads ? n->led_replicated : 0,
                 .leaders_rf1 = n->led - n->led_replicated,
                 .replicas = n->partitions,

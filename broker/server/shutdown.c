@@ -91,6 +91,12 @@ static void record(struct server *s, const char *verdict, int32_t left)
                                  .leaders_left = left,
                                  .epoch = atomic_load(&s->broker_epoch),
                                  .verdict = verdict};
+        int64_t abandoned = last_records_abandoned(s->replicas) - s->handover.abandoned_before;
+
+        /* The controller's count misses what was lost before the slot was granted, or under another
+         * controller. */
+        if (s->handover.records_at_risk >= 0)
+                s->handover.records_at_risk = MAX(s->handover.records_at_risk, abandoned);
 
         handover_record_end(&s->handover, &e);
 }
@@ -401,6 +407,7 @@ void server_stop(struct server *s, const char *why)
         }
         s->led_at_stop = leaders_left(s);
         handover_record_begin(&s->handover, why, s->led_at_stop);
+        s->handover.abandoned_before = last_records_abandoned(s->replicas);
         if (!s->config->controlled_shutdown_enable) {
                 handover_record_trouble(&s->handover, "controlled.shutdown.enable is false");
                 record(s, "cut-short", s->led_at_stop);

@@ -754,6 +754,7 @@ static void on_start(struct drain *d, const struct drain_event *ev, int64_t now_
         d->started_ms = d->progress_ms = d->contact_ms = now_ms;
         wait_start(d, now_ms);
         d->epoch = ev->epoch;
+        d->process_ms = ev->epoch == DRAIN_UNKNOWN ? 0 : ev->broker.process_ms;
         d->all_stopping = params.in_shutdown;
         set_state(d, DRAIN_REQUESTING);
         ask_broker(d, fx);

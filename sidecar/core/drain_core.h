@@ -298,9 +298,6 @@ const char *drain_why_text(enum drain_why w); /* for people */
 enum stop_gap drain_gap(enum drain_phase state, enum drain_why why, enum stop_gap ruled);
 /* The exit by which the drain has ended: its own, or that of its ruling. */
 enum wait_exit drain_exit(const struct drain *d);
-/* Whether the drain has ended without proof that all leaders were transferred. Nothing counts their records.
- */
-bool drain_left_leaders(const struct drain *d);
 
 bool drain_is_stalled(const struct drain *d, int64_t now_ms);
 /* May the stop timer be extended (L6)? Only while active, the deadline ahead, and a controller with a quorum

@@ -29,12 +29,6 @@ enum wait_exit drain_exit(const struct drain *d)
         return has_verdict ? exit_of_cause(d->ruling.cause) : d->exit;
 }
 
-bool drain_left_leaders(const struct drain *d)
-{
-        /* In a cluster shutdown the leaders stay, and the controller counts what their followers lack. */
-        return drain_phase_is_ended(d->state) && d->state != DRAIN_CLUSTER_STOP && d->remaining != 0;
-}
-
 enum stop_gap drain_gap(enum drain_phase state, enum drain_why why, enum stop_gap ruled)
 {
         static const enum stop_gap gaps[N_DRAIN_WHYS] = {

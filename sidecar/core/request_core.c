@@ -37,6 +37,7 @@ static struct drain_terms merge_terms(const struct stop_request *r, const struct
 void stop_request_merge(struct stop_request *r, const struct stop_request *next)
 {
         r->terms = merge_terms(r, next);
+        proof_merge(&r->proof, &next->proof);
         /* The service's job can change: `systemctl start` turns a stop that waits into a restart. */
         if (r->local_stop && next->local_stop)
                 r->intent = next->intent;
@@ -65,19 +66,20 @@ void stop_request_merge(struct stop_request *r, const struct stop_request *next)
 
 json_t *stop_request_to_json(const struct stop_request *r)
 {
-        return json_pack("{s:s, s:s, s:s, s:s, s:s, s:o, s:I, s:I, s:b, s:b, s:b, s:b, s:b, s:I, s:s}",
+        return json_pack("{s:s, s:s, s:s, s:s, s:s, s:o, s:I, s:I, s:b, s:b, s:b, s:b, s:b, s:I, s:s, s:o}",
                          "drain_id", r->drain_id, "reason", r->reason, "requested_by", r->requested_by,
                          "intent", stop_intent_name(r->intent), "host", host_scope_name(r->host), "terms",
                          drain_terms_to_json(r->terms), "epoch", (json_int_t)r->epoch, "deadline_ms",
                          (json_int_t)r->deadline_ms, "replace", r->replace, "force", r->force,
                          "cluster_shutdown", r->cluster_stop, "before_stop", r->before_stop, "local_stop",
                          r->local_stop, "main_pid", (json_int_t)r->main_pid, "invocation_id",
-                         r->invocation_id);
+                         r->invocation_id, "proof", proof_to_json(&r->proof));
 }
 
 const char *stop_request_from_json(const json_t *o, struct stop_request *ret)
 {
         struct stop_request r = {.terms = drain_terms_from_json(o),
+                                 .proof = proof_from_json(o),
                                  .epoch = json_get_int(o, "epoch", DRAIN_UNKNOWN),
                                  .deadline_ms = MAX(json_get_int(o, "deadline_ms", 0), INT64_C(0)),
                                  .replace = json_get_flag(o, "replace"),

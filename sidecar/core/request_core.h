@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "base/stop_intent.h"
+#include "core/proof_core.h"
 #include "stop/exits_core.h"
 #include "stop/host_stop_core.h"
 
@@ -36,6 +37,7 @@ struct stop_request {
         enum stop_intent intent;
         enum host_scope host;
         struct drain_terms terms;
+        struct stop_proof proof; /* gathered so far */
         int64_t epoch;           /* DRAIN_UNKNOWN: whichever is registered */
         int64_t deadline_ms;     /* from now; 0: as configured */
         int64_t started_real_ms; /* of a drain that is resumed; 0: now */

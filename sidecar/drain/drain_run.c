@@ -464,6 +464,10 @@ static void on_broker(const struct controller_result *res, void *userdata)
                 ev.broker.leaders = a->leaders;
                 ev.broker.single = a->leaders_rf1;
                 ev.broker.zookeeper_down = a->zookeeper_down;
+                proof_note(&run->request.proof, (struct proof_sighting){.process_ms = a->started_real_ms,
+                                                                        .epoch = a->epoch,
+                                                                        .count = a->abandoned_records,
+                                                                        .leads = a->leaders != 0});
         } else if (acknowledged_zero(run)) {
                 run->broker_message[0] = '\0';
                 ev.type = DRAIN_EV_BROKER_ANSWER;
@@ -472,6 +476,9 @@ static void on_broker(const struct controller_result *res, void *userdata)
                 note_wrong_broker(run, a);
         } else {
                 ev.probe = probe_of(run, res);
+                if (concerns_this_host(run) ||
+                    endpoints_of_broker(&run->client->endpoints, run->broker) == run->broker_at)
+                        proof_note_silence(&run->request.proof);
                 text_copy(run->broker_message, sizeof(run->broker_message), res->message);
                 look_elsewhere(run);
         }
@@ -680,7 +687,9 @@ static void begin(struct drain_run *run, const struct stop_request *request, boo
         wait_apply_request(&run->request, run->before_ms, &run->core.params);
         run->core.params.in_shutdown = in_shutdown;
         drain_run_refresh(run);
-        feed(run, &(struct drain_event){.type = DRAIN_EV_START, .epoch = request->epoch});
+        feed(run, &(struct drain_event){.type = DRAIN_EV_START,
+                                        .epoch = request->epoch,
+                                        .broker.process_ms = request->proof.process_ms});
 }
 
 int drain_run_start(struct drain_run *run, const struct stop_request *request)
@@ -832,10 +841,12 @@ const struct drain_status *drain_run_status(struct drain_run *run)
         if (d->params.terms.declines && drain_phase_is_ended(d->state) &&
             drain_phase_exit_status(d->state) != 0)
                 s->before_stop = false;
-        if (s->forced.reported && s->before_stop && drain_left_leaders(d)) {
-                s->forced.records_at_risk = DRAIN_UNKNOWN;
-                s->forced.reported = s->forced.count > 0; /* a zero predates their replacement */
-        }
+        s->proof = run->request.proof;
+        /* The earliest releases move leaders without a count by either side. */
+        if (run->config->broker_kind == BROKER_STEPDOWN && d->state == DRAIN_DRAINED && d->moved > 0 &&
+            !s->forced.reported && !s->proof.is_counted)
+                s->forced = (struct forced_moves){.reported = true, .records_at_risk = DRAIN_UNKNOWN};
+        drain_status_count_risk(s);
         s->config_path = run->config->path;
         s->forecast = drain_phase_is_waiting(d->state) && !d->far_back
                               ? forecaster_ask(run->forecaster, FORECAST_FOR_STOP, run->broker)

@@ -123,6 +123,7 @@ static int fill_json(const struct drain_status *s, json_t *o)
         bad |= set(o, "local_stop", json_boolean(s->local_stop));
         bad |= set(o, "forecast", forecast_to_json(&s->forecast));
         bad |= set(o, "queue", queue_to_json(&s->queue));
+        bad |= set(o, "proof", proof_to_json(&s->proof));
         bad |= set(o, "terms", drain_terms_to_json(s->terms));
         bad |= set(o, "blocked_seconds", json_real((double)s->blocked_ms / 1000.0));
         bad |= set(o, "unprotected", unprotected ? json_string(unprotected) : json_null());
@@ -237,6 +238,7 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
         ret->forecast = forecast_from_json(json_object_get(o, "forecast"));
         ret->queue = queue_from_json(json_object_get(o, "queue"));
         ret->terms = drain_terms_from_json(o);
+        ret->proof = proof_from_json(o);
         ret->ruling = ruling_from_json(o);
         ret->unreplicated = unreplicated_from_json(o);
         ret->exit = exit_parse(json_get_text(o, "wait_exit"));
@@ -252,6 +254,7 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
             read_time(o, "started_at", &ret->started_real_ms) < 0 ||
             read_time(o, "ended_at", &ret->ended_real_ms) < 0 || forced_moves_from_json(o, &ret->forced) < 0)
                 return -EBADMSG;
+        drain_status_count_risk(ret);
         return 0;
 }
 
@@ -574,25 +577,4 @@ bool drain_status_affects_topics(const struct drain_status *s)
         if (s->why == DRAIN_WHY_UNDONE || s->state == DRAIN_STALE || s->state == DRAIN_LOST)
                 return false;
         return s->affected.known && (s->affected.unavailable[0] || s->affected.unwritable[0]);
-}
-
-enum stop_gap drain_status_gap(const struct drain_status *s)
-{
-        enum stop_gap gap = drain_gap(s->state, s->why, s->ruling.gap);
-
-        /* The gap of a failed drain already says why its leaders were not transferred. */
-        if (gap != GAP_NONE && s->forced.count == 0)
-                return gap;
-        return MAX(gap, stop_transfer_gap(s->forced.count, s->forced.records_at_risk));
-}
-
-const char *drain_status_unprotected(const struct drain_status *s)
-{
-        enum stop_gap gap = drain_status_gap(s);
-        /* A drain is lost only if its broker has kept running. */
-        bool stops = s->before_stop && drain_phase_is_ended(s->state) && s->state != DRAIN_LOST;
-
-        if (!stops || gap == GAP_NONE)
-                return NULL;
-        return s->message[0] && gap != GAP_RECORDS_AT_RISK ? s->message : stop_gap_text(gap);
 }

@@ -46,6 +46,7 @@ struct drain_status {
         struct blocked_partition blocked[BLOCKED_MAX];
         struct affected_topics affected;
         struct forced_moves forced;
+        struct stop_proof proof;
         struct record_count unreplicated; /* Kafka: records that no successor of the broker has yet */
         enum wait_exit exit;              /* by which the drain has ended */
         struct reason closed_exit;        /* why it waits despite the evidence for one; usually empty */
@@ -56,6 +57,9 @@ struct drain_status {
 /* Sets `exit` and `closed_exit` from @d. @failure: why the last request to the node itself has failed. */
 void drain_status_add_exit(struct drain_status *s, const struct drain *d, const char *failure,
                            int64_t now_ms);
+
+/* Completes `forced` with what the proof shows or fails to show. It can be repeated. */
+void drain_status_count_risk(struct drain_status *s);
 
 /* NULL on out of memory. */
 json_t *drain_status_to_json(const struct drain_status *s);

@@ -481,6 +481,7 @@ static void read_own_status(struct reader *r, const json_t *o, struct broker_ans
         a->controller = count(r, o, "controller");
         a->epoch = number(r, o, "epoch", INT64_MAX);
         a->pid = count_or_zero(r, o, "pid");
+        a->abandoned_records = number(r, o, "abandoned_records", INT64_MAX);
         a->started_real_ms = number_or(r, o, "started_ms", 0, MAX_WALL_MS);
         text_copy(a->invocation_id, sizeof(a->invocation_id), text(r, o, "invocation_id"));
         text_copy(a->state, sizeof(a->state), text(r, o, "state"));

@@ -186,6 +186,7 @@ struct broker_answer {
         int64_t epoch;                          /* DRAIN_UNKNOWN: not registered */
         int64_t pid;                            /* 0 if not told */
         int64_t started_real_ms;                /* that process; 0 if not told */
+        int64_t abandoned_records;              /* DRAIN_UNKNOWN if not told */
         char invocation_id[INVOCATION_ID_SIZE]; /* of its systemd unit; empty if unknown */
         bool in_sync, zookeeper_down;
         bool fenced;       /* or nothing is said of its lease */

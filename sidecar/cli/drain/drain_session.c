@@ -158,6 +158,7 @@ static void see_verdict(struct session *s, enum drain_phase verdict, enum drain_
         if (st.started_real_ms == 0)
                 st.started_real_ms = st.ended_real_ms - (clock_mono_ms() - s->started_ms);
         st.elapsed_ms = MAX(st.elapsed_ms, clock_mono_ms() - s->started_ms);
+        drain_status_count_risk(&st);
         see(s, &st);
 }
 
@@ -217,6 +218,7 @@ static struct stop_request current_request(const struct session *s)
 
         /* the sidecar's, if it got as far as to name one */
         text_copy(r.drain_id, sizeof(r.drain_id), s->starts_again ? "" : s->last.drain_id);
+        r.proof = s->last.proof;
         r.deadline_ms = wait_left_ms(&s->params, clock_mono_ms() - s->started_ms);
         return r;
 }
@@ -524,10 +526,15 @@ static void on_signal(int signo, void *userdata)
 
 static int on_main_exit(struct loop *l, int fd, uint32_t events, void *userdata)
 {
+        struct session *s = userdata;
+
         (void)l;
         (void)fd;
         (void)events;
-        see_verdict(userdata, DRAIN_BROKER_GONE, DRAIN_WHY_NONE);
+        /* It was running when the stop began, and has not said what it led. */
+        if (s->last.leaders == DRAIN_UNKNOWN)
+                s->last.proof.has_begun = s->last.proof.leads = true;
+        see_verdict(s, DRAIN_BROKER_GONE, DRAIN_WHY_NONE);
         return 0;
 }
 

@@ -100,7 +100,9 @@ static void report_gap(const struct work *w, const struct drain_status *st, stru
 
         note->verdict[0] = '\0';
         /* The next broker could lose records for the same reason. */
-        roll_find(&w->drains->record->roll, w->id)->unclean = st->forced.count > 0;
+        roll_find(&w->drains->record->roll, w->id)->unclean =
+                st->forced.count > 0 || st->proof.abandoned != 0 ||
+                (result_of(w, st) == ROLL_NOT_YET && drain_status_unprotected(st));
         if (!drain_status_unprotected(st))
                 return;
         (void)snprintf(note->verdict, sizeof(note->verdict), "%s, unprotected", drain_phase_name(st->state));
@@ -120,6 +122,8 @@ static int on_over(struct loop *l, void *userdata)
         (void)l;
         if (result != ROLL_OK)
                 describe(st, text, sizeof(text));
+        if (result == ROLL_NOT_YET && drain_status_unprotected(st))
+                report_gap(w, st, note);
         if (w->job == ROLL_JOB_DRAIN && result == ROLL_OK) {
                 note->moved = st->moved;
                 note->drain_ms = st->state == DRAIN_CLEARED ? ROLL_UNKNOWN : st->elapsed_ms;

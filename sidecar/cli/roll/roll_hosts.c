@@ -95,7 +95,7 @@ static void read_verdict(const struct host_job *j, const char *output)
         const char *result = json_string_value(json_object_get(o, "service_result"));
         const json_t *epoch = json_object_get(o, "epoch");
         const struct roll_broker *b = roll_find(&j->hosts->record->roll, j->id);
-        bool harm, older = json_is_integer(epoch) && b->epoch >= 0 && json_integer_value(epoch) != b->epoch;
+        bool harm, older = json_is_integer(epoch) && b->epoch >= 0 && json_integer_value(epoch) < b->epoch;
         enum stop_gap gap = ruling_from_json(o).gap;
         /* The roll's own drain has left a verdict only if it was unprotected. */
         bool unprotected = gap != GAP_NONE || json_get_text(o, "unprotected")[0] ||

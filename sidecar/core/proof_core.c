@@ -1,0 +1,76 @@
+#include "core/proof_core.h"
+
+#include "base/json_get.h"
+#include "base/util.h"
+
+static int64_t worse(int64_t a, int64_t b)
+{
+        return a == PROOF_UNKNOWN || b == PROOF_UNKNOWN ? PROOF_UNKNOWN : MAX(a, b);
+}
+
+void proof_note(struct stop_proof *p, struct proof_sighting seen)
+{
+        bool is_another_process = p->process_ms != 0 && seen.process_ms != p->process_ms;
+        bool has_lost_session = p->process_ms != 0 && seen.epoch != p->epoch;
+
+        /* The leaders went without a transfer, and no count says what their successors lacked. */
+        if (p->leads && (is_another_process || (has_lost_session && seen.count == PROOF_UNKNOWN)))
+                p->abandoned = PROOF_UNKNOWN;
+        if (!p->has_begun)
+                p->baseline = MAX(seen.count, INT64_C(0));
+        else if (is_another_process)
+                p->baseline = 0;
+        if (seen.count > p->baseline)
+                p->abandoned = worse(p->abandoned, seen.count - p->baseline);
+        p->has_begun = true;
+        p->is_counted = seen.count != PROOF_UNKNOWN;
+        p->process_ms = seen.process_ms;
+        p->epoch = seen.epoch;
+        p->leads = seen.leads;
+}
+
+void proof_note_silence(struct stop_proof *p)
+{
+        p->has_begun = true;
+}
+
+void proof_merge(struct stop_proof *p, const struct stop_proof *other)
+{
+        if (!other->has_begun)
+                return;
+        if (!p->has_begun)
+                *p = *other;
+        p->baseline = MIN(p->baseline, other->baseline);
+        p->abandoned = worse(p->abandoned, other->abandoned);
+}
+
+int64_t proof_records_at_risk(const struct stop_proof *p, int64_t counted)
+{
+        /* Both count the same records, so their sum would count some twice. */
+        return worse(p->abandoned, counted);
+}
+
+json_t *proof_to_json(const struct stop_proof *p)
+{
+        if (!p->has_begun)
+                return json_null();
+        return json_pack("{s:I, s:I, s:I, s:I, s:b, s:b}", "process_ms", (json_int_t)p->process_ms, "epoch",
+                         (json_int_t)p->epoch, "baseline", (json_int_t)p->baseline, "abandoned",
+                         (json_int_t)p->abandoned, "counted", p->is_counted, "leads", p->leads);
+}
+
+struct stop_proof proof_from_json(const json_t *parent)
+{
+        const json_t *o = json_object_get(parent, "proof");
+
+        if (!json_is_object(o))
+                return (struct stop_proof){0};
+        return (struct stop_proof){
+                .process_ms = json_get_int(o, "process_ms", 0),
+                .epoch = json_get_int(o, "epoch", PROOF_UNKNOWN),
+                .baseline = MAX(json_get_int(o, "baseline", 0), INT64_C(0)),
+                .abandoned = MAX(json_get_int(o, "abandoned", PROOF_UNKNOWN), (int64_t)PROOF_UNKNOWN),
+                .has_begun = true,
+                .is_counted = json_get_flag(o, "counted"),
+                .leads = json_get_flag(o, "leads")};
+}
