@@ -118,6 +118,8 @@ static json_t *status_json(const struct drain_status *s)
 
         if (!o)
                 return NULL;
+        if (s->first_epoch > 0)
+                (void)json_object_set_new(o, "first_epoch", json_integer(s->first_epoch));
         (void)json_object_set_new(o, "isr_needed", json_integer(s->isr_needed));
         (void)json_object_set_new(o, "forced_moves", json_integer(s->forced.n));
         (void)json_object_set_new(o, "records_at_risk",

@@ -145,6 +145,7 @@ static void on_progress(struct controller *c)
 
 static void on_broker_up(struct controller *c, struct ctx_broker *b)
 {
+        drain_resume(c, b);
         roster_tick(c);
         deletion_resume(c, b);
         leader_return_on_back(c, b);

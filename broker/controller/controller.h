@@ -182,6 +182,7 @@ struct drain_status {
         int32_t isr_needed;     /* of isr_remaining: below min.insync.replicas without it (D4) */
         int32_t single_replica; /* RF = 1 partitions it leads (R16) */
         struct forced_moves forced;
+        int64_t first_epoch; /* see struct znode_broker */
         int32_t by_reason[N_DRAIN_REASONS];
         const struct drain_blocked *blocked; /* leaders first; at most DRAIN_MAX_LISTED */
         size_t n_blocked;

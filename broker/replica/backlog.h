@@ -11,3 +11,6 @@ struct catch_up_forecast replica_manager_catch_up(struct replica_manager *m);
 /* The bytes that the followers lack, by the mean size of the records that they have, or CATCH_UP_UNKNOWN.
  * Takes every partition's lock. */
 int64_t replica_backlog_bytes(struct replica_manager *m);
+/* Whether replicas here are out of sync, and none of them has copied a record for CATCH_UP_STALL_MS. It
+ * relies on regular calls of replica_backlog_bytes(). Any thread. */
+bool replica_followers_are_stuck(struct replica_manager *m);

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "replica/backlog.h"
 #include "replica/last_records.h"
 #include "wire/error.h"
 #include "wire/internal_topics.h"
@@ -552,6 +553,7 @@ int replica_manager_update_metadata(struct replica_manager *m, const struct upda
                 m->ops.metadata_changed(m->ops.userdata);
         ret->coordinators_loading = atomic_load(&m->n_loading) > 0;
         ret->settings_unknown = replica_has_unknown_settings(m);
+        ret->followers_stuck = replica_followers_are_stuck(m);
         for (int32_t i = 0; i < req->ungrouped_partition_states.n; i++)
                 say_metadata(m, req, req->ungrouped_partition_states.items[i].topic_name,
                              &req->ungrouped_partition_states.items[i]);

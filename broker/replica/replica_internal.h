@@ -70,6 +70,8 @@ struct replica_manager {
         _Atomic int64_t broker_epoch;
         _Atomic int32_t n_loading;
         _Atomic int64_t transfer_ms, abandoned;
+        _Atomic uint64_t backlog_position; /* backlog.c, as is the next */
+        _Atomic int64_t backlog_moved_ms;
         _Atomic uint64_t redirected[4096]; /* hashes of recent redirects, see take_redirect() */
         atomic_bool settings_unknown;      /* false spares replica_has_unknown_settings() its search */
         atomic_bool controller_transfers;  /* according to its latest LeaderAndIsr */

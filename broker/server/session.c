@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "base/metrics.h"
 #include "base/slog.h"
+#include "replica/last_records.h"
 
 #define SECURITY_POLL_MS 20
 #define ACCESS_DENIED                                                                                        \
@@ -149,6 +150,8 @@ static struct znode_broker describe_self(const struct server *s,
                 .rack = is_set(s->config->rack) ? s->config->rack : NULL,
                 .admin_endpoint = (char *)s->admin_endpoint,
                 .min_insync_replicas = s->topic_defaults.min_insync_replicas,
+                .first_epoch = s->first_epoch,
+                .abandoned_epoch = s->abandoned_epoch,
                 .timestamp_ms = clock_real_ms(),
         };
 }
@@ -457,10 +460,22 @@ static void on_attempt_connected(struct server *s)
         loop_timer_arm(s->attempt_timer, MAX(s->config->zookeeper_connection_timeout_ms, wait_ms), 0);
 }
 
+/* The next registration tells the controller that this is the same process, and what @epoch has cost. */
+static void remember_epoch(struct server *s, int64_t epoch)
+{
+        int64_t abandoned = last_records_abandoned(s->replicas);
+
+        s->first_epoch = s->first_epoch ?: epoch;
+        if (abandoned > s->abandoned_before)
+                s->abandoned_epoch = epoch;
+        s->abandoned_before = abandoned;
+}
+
 static void on_session_lost(struct server *s, const char *why)
 {
         const struct session_policy policy = policy_of(s);
-        bool registered = atomic_exchange(&s->broker_epoch, -1) >= 0;
+        int64_t epoch = atomic_exchange(&s->broker_epoch, -1);
+        bool registered = epoch >= 0;
         int32_t n;
 
         s->registering = false;
@@ -476,6 +491,8 @@ static void on_session_lost(struct server *s, const char *why)
         api_control_pause(s->api);
         controller_on_session(s->controller, ZK_EXPIRED);
         n = replica_manager_step_down(s->replicas, "the ZooKeeper session expired");
+        if (registered)
+                remember_epoch(s, epoch);
         slog_warning(
                 "session-expired",
                 "the ZooKeeper session expired; resigning leadership until the controller grants it again",

@@ -68,6 +68,7 @@ static const struct wire_field update_metadata_response_fields[] = {
         FIELD(update_metadata_response, coordinators_loading, BOOL, 6, LAST, TAG(7300), IGNORABLE),
         FIELD(update_metadata_response, uncopied_records, INT64, 6, LAST, TAG(7301), DEFAULT(-1), IGNORABLE),
         FIELD(update_metadata_response, settings_unknown, BOOL, 6, LAST, TAG(7302), IGNORABLE),
+        FIELD(update_metadata_response, followers_stuck, BOOL, 6, LAST, TAG(7303), IGNORABLE),
 };
 const struct wire_message update_metadata_response_wire =
         MESSAGE(update_metadata_response, "UpdateMetadataResponse", 6, 0, 8, 6);

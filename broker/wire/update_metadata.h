@@ -69,6 +69,7 @@ struct update_metadata_response {
         bool coordinators_loading; /* Stepdown's tagged field, v6+ */
         int64_t uncopied_records;  /* likewise, in response to cluster_stops; default -1: not counted */
         bool settings_unknown;     /* likewise: a replica here does not know its min.insync.replicas */
+        bool followers_stuck;      /* likewise: see replica_followers_are_stuck() */
 };
 
 extern const struct wire_message update_metadata_response_wire;

@@ -60,6 +60,9 @@ struct znode_broker {
         char *admin_endpoint; /* "http://host:port", or https; our own key, NULL on a Kafka broker */
         /* Our own key: the broker's default for topics. 0 on brokers that send no log reports. */
         int32_t min_insync_replicas;
+        /* Our own keys, of a process that has registered before; otherwise 0. Its first broker epoch, and the
+         * latest one in which it lost a leadership whose successor lacked records. */
+        int64_t first_epoch, abandoned_epoch;
         int64_t timestamp_ms;
 };
 int znode_broker_encode(const struct znode_broker *b, struct buf *out) must_check;

@@ -112,6 +112,9 @@ int znode_broker_encode(const struct znode_broker *b, struct buf *out)
                 r = put_optional(out, "admin_endpoint", b->admin_endpoint);
         if (r >= 0 && b->min_insync_replicas > 0)
                 r = buf_printf(out, ",\"min_insync_replicas\":%d", (int)b->min_insync_replicas);
+        if (r >= 0 && b->first_epoch > 0)
+                r = buf_printf(out, ",\"first_epoch\":%lld,\"abandoned_epoch\":%lld",
+                               (long long)b->first_epoch, (long long)b->abandoned_epoch);
         if (r >= 0)
                 r = put_legacy(b, out);
         if (r >= 0)
@@ -235,6 +238,9 @@ static int decode_into(const json_t *j, struct znode_broker *b)
                 return r;
         if (znode_int32(json_object_get(j, "min_insync_replicas"), 1, INT32_MAX, &b->min_insync_replicas) < 0)
                 b->min_insync_replicas = 0;
+        if (znode_int64(json_object_get(j, "first_epoch"), 1, INT64_MAX, &b->first_epoch) < 0 ||
+            znode_int64(json_object_get(j, "abandoned_epoch"), 0, INT64_MAX, &b->abandoned_epoch) < 0)
+                b->first_epoch = b->abandoned_epoch = 0;
         v = json_object_get(j, "timestamp");
         return v ? znode_int64(v, INT64_MIN, INT64_MAX, &b->timestamp_ms) : 0;
 }

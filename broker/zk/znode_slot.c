@@ -105,6 +105,8 @@ static int put_holder(const struct slot_holder *h, struct buf *out)
                 r = r < 0 ? r : put_text(out, "rack", h->rack);
         if (h->host[0])
                 r = r < 0 ? r : put_text(out, "host", h->host);
+        if (h->suspended)
+                r = r < 0 ? r : buf_append_str(out, ",\"suspended\":true");
         if (h->concurrent)
                 r = r < 0 ? r : buf_append_str(out, ",\"concurrent\":true");
         return r < 0 ? r : buf_append_str(out, "}");
@@ -165,7 +167,10 @@ int znode_slot_encode(const struct znode_slot *s, struct buf *out)
                 r = buf_append_str(out, i ? "," : "],\"failures\":[");
                 r = r < 0 ? r : put_failure(&s->failures[i], out);
         }
-        r = r < 0 ? r : buf_append_str(out, "]}");
+        r = r < 0 ? r : buf_append_str(out, "]");
+        if (s->shutdown != SHUTDOWN_OFF)
+                r = r < 0 ? r : put_number(out, "shutdown_epoch", s->shutdown_epoch);
+        r = r < 0 ? r : buf_append_str(out, "}");
         return r < 0 ? r : 0;
 }
 
@@ -222,6 +227,7 @@ static int take_holder(const json_t *o, struct slot_holder *h)
         int state, r;
 
         h->missing = -1;
+        h->suspended = json_is_true(json_object_get(o, "suspended"));
         h->concurrent = json_is_true(json_object_get(o, "concurrent"));
         h->intent = stop_intent_or_undecided(json_string_value(json_object_get(o, "intent")));
         r = take_who(o, &h->broker, &h->epoch);
@@ -329,6 +335,8 @@ static int take_all(const json_t *o, struct znode_slot *s)
                 r = take_waiter(item, &s->waiting[s->n_waiting++]);
         for (i = 0; r >= 0 && s->n_ended < ARRAY_SIZE(s->ended) && (item = json_array_get(ended, i)); i++)
                 r = take_ended(item, &s->ended[s->n_ended++]);
+        if (s->shutdown != SHUTDOWN_OFF)
+                r = r < 0 ? r : take_number(o, "shutdown_epoch", 0, INT64_MAX, &s->shutdown_epoch);
         r = r < 0 ? r : take_failures(json_object_get(o, "failures"), s);
         return r < 0 ? r : take_due(json_object_get(o, "leadership_due"), s);
 }

@@ -14,6 +14,9 @@
  * It also drops "host", the advertised address by which the other brokers of a host recognize a holder that
  * is down, and "forced_moves" and "records_at_risk", which a holder has once a move was forced.
  *
+ * A holder that went down while it was draining has "suspended", and a shutdown has "shutdown_epoch". An
+ * older controller drops both.
+ *
  * "failures" is omitted if empty: [{"broker":2,"count":1,"at_ms":…,"delays_return":true}]. An older
  * controller drops it, and returns leadership as after a drain.
  *
@@ -52,6 +55,7 @@ struct slot_holder {
         char drain_id[ZNODE_SLOT_TEXT_SIZE], reason[ZNODE_SLOT_TEXT_SIZE], requested_by[ZNODE_SLOT_TEXT_SIZE];
         char rack[ZNODE_SLOT_TEXT_SIZE], host[ZNODE_SLOT_TEXT_SIZE];
         bool concurrent;
+        bool suspended; /* SLOT_DOWN: its drain resumes if the same process registers again */
         enum slot_state state;
         enum stop_intent intent;
         int64_t since_ms, expires_ms, deadline_ms; /* deadline 0: none */
@@ -115,6 +119,7 @@ enum shutdown_phase {
 /* About 400 KB: for the heap. */
 struct znode_slot {
         enum shutdown_phase shutdown;
+        int64_t shutdown_epoch; /* no broker epoch was higher when it was declared; 0: not stored */
         size_t n_holders, n_waiting, n_ended;
         struct slot_holder holders[ZNODE_SLOT_MAX_HOLDERS];
         struct slot_waiter waiting[ZNODE_SLOT_MAX_WAITING];

@@ -9,7 +9,7 @@ enum drain_hold_verdict drain_hold_judge(int64_t epoch, const struct drain_answe
 {
         if (a->zookeeper_down)
                 return DRAIN_HOLD_KEPT; /* from memory: nothing is known (L1) */
-        if (epoch != DRAIN_UNKNOWN && a->epoch > epoch)
+        if (epoch != DRAIN_UNKNOWN && (a->first_epoch ?: a->epoch) > epoch)
                 return DRAIN_HOLD_OVER; /* the broker was restarted, as was meant */
         switch (a->state) {
         case CONTROLLER_DRAINING:

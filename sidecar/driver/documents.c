@@ -445,6 +445,7 @@ static void read_drain_answer(struct reader *r, const json_t *o, struct drain_an
         a->isr_needed = count_or_zero(r, o, "isr_needed");
         a->controller = count(r, o, "controller");
         a->epoch = number(r, o, "epoch", INT64_MAX);
+        a->first_epoch = number_or(r, o, "first_epoch", 0, INT64_MAX);
         a->generation = number(r, o, "controller_epoch", INT64_MAX);
         text_copy(a->drain_id, sizeof(a->drain_id), text(r, o, "drain_id"));
         r->bad |= forced_moves_from_json(o, &a->forced) < 0;

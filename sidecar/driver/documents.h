@@ -167,6 +167,7 @@ struct drain_answer {
         struct queue_report queue;
         int32_t broker, controller; /* controller: -1 if not told */
         int64_t epoch, generation;  /* DRAIN_UNKNOWN if not told */
+        int64_t first_epoch;        /* of a process that has registered again; otherwise 0 */
         char drain_id[DRAIN_TEXT_MAX];
         enum controller_drain_state state;
         int32_t remaining, moved, rf1_led, blocked_total;

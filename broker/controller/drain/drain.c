@@ -99,7 +99,7 @@ bool drain_quiet(const struct controller *c, const struct ctx_broker *b, size_t 
         const struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
 
         return p->leader != b->id && p->slots[b->hosted[i].slot].stopped && !ctx_in_isr(p, b->id) &&
-               !p->in_flight && !p->slots[b->hosted[i].slot].stopping;
+               !p->in_flight && !p->slots[b->hosted[i].slot].stopping && p->n_isr >= p->topic->min_isr;
 }
 
 void drain_view(const struct controller *c, const struct ctx_broker *b, size_t i, bool zk_available,
@@ -189,11 +189,11 @@ static bool is_needed(const struct controller *c, const struct ctx_broker *b, si
         struct drain_partition view;
         struct drain_verdict v;
 
-        if (p->topic->min_isr <= 1 || !ctx_in_isr(p, b->id))
+        if (p->topic->min_isr <= 1)
                 return false;
         drain_view(c, b, i, true, replicas, &view);
         drain_partition_judge(&view, &v);
-        return v.needed || v.need == DRAIN_NEED_WAIT;
+        return v.need != DRAIN_NEED_STOP;
 }
 
 /* Ask more followers to stop, as far as there is room for them; goes on where it left off. */
@@ -377,7 +377,8 @@ static void drain_step(struct controller *c, struct drain *d)
         if (st.totals.moving > 0)
                 d->telling_since_ms = 0;
         /* Drained is drained: writes of other things that its partitions are in do not undo it. */
-        if (d->state != DRAIN_DRAINED || st.totals.leaders > 0 || st.totals.in_isr > 0)
+        if (d->state != DRAIN_DRAINED || st.totals.leaders > 0 || st.totals.in_isr > 0 ||
+            st.totals.needed > 0)
                 set_state(c, d, drain_state_of(&st.totals), &st);
         drain_answer_shutdowns(c, d, d->state != DRAIN_DRAINING);
 }
@@ -438,6 +439,9 @@ void drain_on_written(struct controller *c, struct ctx_partition *p)
                 struct ctx_slot *s = &p->slots[i];
 
                 note_progress(c, s);
+                /* No other replica could lead, and a queued StopReplica would stop this one too. */
+                if (s->stop_sent && s->broker->drain && p->leader == s->broker_id)
+                        drain_follow_again(c, s->broker, s->hosted_at);
                 if (s->stopping && s->stopped && s->broker->drain && !ctx_in_isr(p, s->broker_id))
                         set_stopping(s->broker->drain, s, false);
         }

@@ -26,7 +26,11 @@ static void undo_done(struct controller *c, struct slot_op *op, int r)
                 return;
         }
         drain_follow_slot(c);
-        drain_answer(c, q, KAFKA_NONE, false);
+        drain_answer(c, q,
+                     conditions_of_broker(ctx_broker(&c->ctx, q->broker_id)) & IS_OFFLINE
+                             ? KAFKA_BROKER_NOT_AVAILABLE
+                             : KAFKA_NONE,
+                     false);
 }
 
 static void undo(struct controller *c, struct drain_call *q)
@@ -59,11 +63,29 @@ static bool look_again(struct controller *c, struct drain_call *q)
         return brokers_refresh_then(c, on_refreshed, q, false) == 0;
 }
 
+/* The drain outlives its broker's session, so an undo must reach it without one, and in the next one. */
+static bool undoes_earlier_session(const struct controller *c, const struct ctx_broker *b,
+                                   const struct drain_call *q)
+{
+        const struct slot_holder *h = slot_holder_of(c->drains->slot.cur, q->broker_id);
+
+        if (q->ask != ASK_UNDO)
+                return false;
+        if (b && b->alive)
+                return q->broker_epoch >= ctx_broker_process(b) && q->broker_epoch < b->epoch;
+        return h && h->suspended && (q->broker_epoch == -1 || q->broker_epoch == h->epoch) &&
+               !slot_in_shutdown(c->drains->slot.cur);
+}
+
 void drain_serve(struct controller *c, struct drain_call *q)
 {
         struct ctx_broker *b = ctx_broker(&c->ctx, q->broker_id);
         bool newer = b && b->alive && q->broker_epoch > b->epoch;
 
+        if (undoes_earlier_session(c, b, q)) {
+                undo(c, q);
+                return;
+        }
         if (!b || !b->alive || newer) {
                 if (look_again(c, q))
                         return;

@@ -65,30 +65,42 @@ int drain_begin(struct controller *c, struct ctx_broker *b, const struct slot_ho
         return 0;
 }
 
-/* R28: what the controller before us had begun goes on before anybody is elected. Its numbers need all
- * partitions, so this comes last of all that is loaded. */
-void drain_resume_all(struct controller *c)
+static bool holds_slot(const struct controller *c, const struct ctx_broker *b)
 {
-        shutdown_copy_update(c); /* the first UpdateMetadata must not call a shutdown off */
-        for (size_t i = 0; i < c->drains->slot.cur->n_holders; i++) {
-                const struct slot_holder *h = &c->drains->slot.cur->holders[i];
-                struct ctx_broker *b = ctx_broker(&c->ctx, h->broker);
+        return b->alive &&
+               slot_drains_process(slot_holder_of(c->drains->slot.cur, b->id), ctx_broker_process(b));
+}
 
-                if (!b || !b->alive || b->epoch != h->epoch || h->state != SLOT_DRAINING)
-                        continue;
-                b->stopping = slot_in_shutdown(c->drains->slot.cur);
-                if (b->stopping)
-                        continue;
+void drain_resume(struct controller *c, struct ctx_broker *b)
+{
+        const struct slot_holder *h = slot_holder_of(c->drains->slot.cur, b->id);
+
+        if (!ctl_is_active(c) || !holds_slot(c, b))
+                return;
+        b->stopping = slot_in_shutdown(c->drains->slot.cur);
+        if (!b->stopping) {
                 if (drain_make(c, b, h) < 0) {
                         ctl_resign_soon(c, "out of memory for a drain");
                         return;
                 }
-                slog_notice("drain-taken-over", "resuming a drain that another controller started",
+                slog_notice("drain-taken-over", "resuming a drain after a change of controller or session",
                             SL_INT("broker", b->id), SL_STR("drain_id", h->drain_id),
                             SL_INT("leaders", b->leaders_multi));
                 ctl_log_change(c, "Drain %s of broker %d goes on: leaders:%d", h->drain_id, (int)b->id,
                                (int)b->leaders_multi);
         }
+        /* A stop that joins this drain later must still learn what the lost session has cost. */
+        if (b->info.abandoned_epoch >= h->epoch)
+                slot_on_forced(c, b->id, -1);
+}
+
+/* R28: what the controller before us had begun goes on before anybody is elected. Its numbers need all
+ * partitions, so this comes last of all that is loaded. */
+void drain_resume_all(struct controller *c)
+{
+        shutdown_copy_update(c); /* the first UpdateMetadata must not call a shutdown off */
+        map_for_each (struct ctx_broker, b, c->ctx.brokers)
+                drain_resume(c, b);
 }
 
 /* Forget the drain. Partitions are looked at again, because a draining broker is no candidate and this one
@@ -101,7 +113,7 @@ void drain_end(struct controller *c, struct ctx_broker *b, bool rejoin, enum dra
         drain_answer_shutdowns(c, d, true);
         drain_history_end(c, d, how);
         b->drain = NULL;
-        b->mute = false;
+        b->mute = b->released = false;
         for (size_t i = 0; i < b->n_hosted; i++) {
                 struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
                 struct ctx_slot *s = &p->slots[b->hosted[i].slot];
@@ -169,15 +181,13 @@ void drain_follow_slot(struct controller *c)
 
         while (map_next(c->ctx.brokers, &cursor, NULL, NULL, &v)) {
                 struct ctx_broker *b = v;
-                const struct slot_holder *h = slot_holder_of(slot, b->id);
-                bool holds = h && h->state == SLOT_DRAINING && b->alive && h->epoch == b->epoch;
+                bool holds = holds_slot(c, b);
                 bool was_stopping = b->stopping;
 
                 b->stopping = holds && slot_in_shutdown(slot);
                 if (was_stopping && !b->stopping && b->alive) {
                         follow_after_all(c, b);
-                        if (!holds) /* else it still wants to stop, now that others have started again */
-                                leader_return_on_back(c, b);
+                        leader_return_on_back(c, b);
                 }
                 if (!b->drain || (holds && !slot_in_shutdown(slot)))
                         continue;

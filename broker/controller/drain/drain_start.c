@@ -34,6 +34,7 @@ static int make_id(struct drain_call *q)
 static void wait_for_pass(struct controller *c, struct drain *d, struct drain_call *q)
 {
         d->b->mute = !q->follows;
+        d->b->released = true;
         q->until_ms = loop_now_ms(c->loop) + SHUTDOWN_WAIT_MS;
         list_push_back(&d->shutdowns, &q->node);
         drain_run(c);

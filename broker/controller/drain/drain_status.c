@@ -52,11 +52,11 @@ static void collect(struct controller *c, const struct ctx_broker *b, struct lis
                 struct drain_partition view;
                 struct drain_verdict v;
 
-                if (p->leader != b->id && !ctx_in_isr(p, b->id))
+                if (p->leader != b->id && !ctx_in_isr(p, b->id) && p->n_isr >= p->topic->min_isr)
                         continue;
                 drain_view(c, b, i, ret->zookeeper_available, replicas, &view);
                 drain_partition_judge(&view, &v);
-                if (!v.leads && !v.in_isr && !v.single)
+                if (!v.leads && !v.in_isr && !v.single && !v.needed)
                         continue;
                 if (p->reassigning && v.leads && v.stuck && v.reason != DRAIN_REASON_ZK_UNAVAILABLE)
                         v.reason = DRAIN_REASON_REASSIGNMENT;
@@ -116,7 +116,8 @@ static void fill_drain(struct controller *c, const struct ctx_broker *b, struct 
         collect(c, b, &lists, ret);
         hand_over(&lists, ret);
         /* What was true at the last step need not be any more: a state is never better than its numbers. */
-        if (ret->state == DRAIN_DRAINED && (ret->leaders_remaining > 0 || ret->isr_remaining > 0))
+        if (ret->state == DRAIN_DRAINED &&
+            (ret->leaders_remaining > 0 || ret->isr_remaining > 0 || ret->isr_needed > 0))
                 ret->state = DRAIN_DRAINING;
 }
 
@@ -169,6 +170,7 @@ void drain_status_fill(struct controller *c, int32_t broker_id, bool stale, stru
                                      .worst_other = worst_other(c, broker_id),
                                      .leaving = find_leaving(c, b),
                                      .broker_epoch = b && b->alive ? b->epoch : -1,
+                                     .first_epoch = b && b->alive ? b->info.first_epoch : 0,
                                      .controller_id = c->o.broker_id,
                                      .controller_epoch = c->epoch};
         ret->holder = slot_shown_to(c->drains->slot.cur, broker_id);

@@ -66,6 +66,8 @@ int drain_init(struct controller *c) must_check;
 
 /* Restore the drains of the slot's holders, before anybody is elected (R28). */
 void drain_resume_all(struct controller *c);
+/* The same for a broker that has just registered, if it is still the process that was being drained. */
+void drain_resume(struct controller *c, struct ctx_broker *b);
 /* Drains follow the slot: one that does not hold it any more ends. */
 void drain_follow_slot(struct controller *c);
 void drain_serve_parked(struct controller *c); /* the slot has changed */

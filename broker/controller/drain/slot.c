@@ -64,6 +64,7 @@ static struct slot_peer describe_holder(const struct controller *c, const struct
 
         return (struct slot_peer){.id = b->id,
                                   .epoch = b->epoch,
+                                  .first_epoch = b->info.first_epoch,
                                   .missing = count_missing(c, b),
                                   .leaders_owed = count_leaders_owed(c, b),
                                   .silent = (since_ms > 0 && loop_now_ms(c->loop) - since_ms >= SILENT_MS) ||
@@ -93,9 +94,11 @@ struct slot_peer *slot_peers(const struct controller *c, bool count, size_t *ret
                 bool wanted = b->alive && count && slot_holder_of(c->drains->slot.cur, b->id);
 
                 if (b->alive)
-                        peers[n++] =
-                                wanted ? describe_holder(c, b)
-                                       : (struct slot_peer){.id = b->id, .epoch = b->epoch, .missing = -1};
+                        peers[n++] = wanted ? describe_holder(c, b)
+                                            : (struct slot_peer){.id = b->id,
+                                                                 .epoch = b->epoch,
+                                                                 .first_epoch = b->info.first_epoch,
+                                                                 .missing = -1};
         }
         *ret_n = n;
         return peers;
@@ -337,7 +340,8 @@ int slot_describe(const struct controller *c, int32_t broker, struct arena *a, s
         for (size_t i = 0; i < s->n_holders; i++) {
                 struct slot_holder h = s->holders[i];
                 const struct ctx_broker *b = ctx_broker(&c->ctx, h.broker);
-                bool back = b && b->alive && (h.state == SLOT_RETURNING || b->epoch > h.epoch);
+                bool back = b && b->alive && (h.state == SLOT_RETURNING || b->epoch > h.epoch) &&
+                            !slot_drains_process(&h, ctx_broker_process(b));
                 const struct slot_peer peer = back ? describe_holder(c, b) : (struct slot_peer){0};
 
                 if (!back || !slot_follow_return(&h, &peer, &now))
@@ -410,17 +414,15 @@ struct forced_moves slot_forced_moves(const struct controller *c, int32_t broker
 /* A broker that is in sync gets no other requests, so its silence would go unnoticed. */
 static void ping_settling(struct controller *c)
 {
-        const struct znode_slot *s = c->drains->slot.cur;
+        map_for_each (struct ctx_broker, b, c->ctx.brokers) {
+                const struct slot_holder *h = slot_holder_of(c->drains->slot.cur, b->id);
+                /* The stop of a stuck broker must wait again as soon as it copies again. */
+                bool is_watched = b->stuck || (h && h->waits_for == RETURN_SETTLING);
 
-        for (const struct slot_holder *h = s->holders; h < s->holders + s->n_holders; h++) {
-                struct ctx_broker *b =
-                        h->waits_for == RETURN_SETTLING ? ctx_broker(&c->ctx, h->broker) : NULL;
-
-                if (b && b->sender && sender_idle(b->sender) &&
+                if (is_watched && b->sender && sender_idle(b->sender) &&
                     loop_now_ms(c->loop) - b->asked_ms >= PING_MS) {
                         b->asked_ms = loop_now_ms(c->loop);
-                        sender_brokers_changed(b->sender); /* a small request that changes nothing */
-                        sender_kick(b->sender);
+                        sender_ping(b->sender);
                 }
         }
 }
@@ -461,6 +463,8 @@ static void on_read(struct controller *c, const struct zk_result *res, void *arg
                 if (r < 0)
                         slog_error("drain-slot-malformed",
                                    "cannot read the drain slot in ZooKeeper; treating it as free", SL_ERR(r));
+                /* An older controller stores none. A broker epoch is a transaction ID too. */
+                s->cur->shutdown_epoch = s->cur->shutdown_epoch ?: res->stat.mzxid;
                 slot_adopt(s->cur, MAX(c->elected_zk_ms - res->stat.mtime_ms, INT64_C(0)), &now);
         }
         publish(c);

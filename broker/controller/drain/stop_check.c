@@ -66,6 +66,9 @@ int stop_check_group(const struct controller *c, const int32_t *group, int32_t n
                         if (p && !is_on_any(p, group, k))
                                 add(c, group, n_group, p, &sum);
                 }
+                /* Its response tells the next check whether it is stuck. */
+                if (sum.awaited > 0)
+                        sender_ping(b->sender);
         }
         *ret = sum;
         return 0;

@@ -87,6 +87,8 @@ static int16_t check(const struct controller *c, const struct ctx_partition *p, 
                      bool *ret_unchanged)
 {
         struct isr_member members[ZNODE_MAX_REPLICAS];
+        struct election_replica replicas[ZNODE_MAX_REPLICAS];
+        struct election_input in;
         struct isr_current cur = {.leader = p->leader,
                                   .leader_epoch = p->leader_epoch,
                                   .partition_epoch = p->version,
@@ -103,6 +105,8 @@ static int16_t check(const struct controller *c, const struct ctx_partition *p, 
                                         .version = item->req->version};
 
         cur.n_members = members_of(c, p, members);
+        ctx_election_input(&c->ctx, p, false, replicas, &in);
+        cur.lacks_replicas = election_lacks_replicas(&in);
         return isr_proposal_check(&cur, &proposal, ret_unchanged);
 }
 

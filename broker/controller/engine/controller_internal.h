@@ -349,6 +349,8 @@ void sender_kick(struct sender *s);         /* send if something waits and nothi
 void sender_kick_all(struct controller *c); /* new leaders' brokers first, draining ones last (D6) */
 /* Whether the broker has responded to the shutdown, and has taken no role since. *ret: its count. */
 bool sender_uncopied_records(const struct sender *s, int64_t *ret);
+/* Sends a small request that changes nothing, unless one is under way; accepts NULL. */
+void sender_ping(struct sender *s);
 bool sender_settings_unknown(const struct sender *s); /* on its broker; accepts NULL */
 bool sender_may_transfer(const struct sender *s);     /* false: the broker is known to ignore announcements */
 bool sender_coordinators_loading(const struct sender *s);

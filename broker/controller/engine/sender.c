@@ -450,6 +450,7 @@ static void settle_um(struct sender *s, const struct update_metadata_response *r
                              "a broker cannot read some settings, so stops wait; its log names them",
                              SL_INT("broker", s->broker->id));
         s->settings_unknown = res->settings_unknown;
+        s->broker->stuck = res->followers_stuck;
         s->counted = s->sent_cluster_stops;
 }
 
@@ -755,6 +756,14 @@ void sender_kick_all(struct controller *c)
         }
 }
 
+void sender_ping(struct sender *s)
+{
+        if (!s || !sender_idle(s))
+                return;
+        sender_brokers_changed(s);
+        sender_kick(s);
+}
+
 void sender_announce_brokers(struct controller *c)
 {
         map_for_each (struct ctx_broker, b, c->ctx.brokers)
@@ -780,7 +789,8 @@ void sender_announce(struct controller *c, struct ctx_partition *p, int32_t old_
         for (uint16_t i = 0; i < p->n_slots; i++) {
                 struct ctx_slot *slot = &p->slots[i];
 
-                if (slot->broker->drain && slot->stop_sent && slot->broker_id != old_leader && p->leader >= 0)
+                if (slot->broker->drain && slot->stop_sent && slot->broker_id != old_leader &&
+                    slot->broker_id != p->leader && p->leader >= 0)
                         continue;
                 sender_push_lai(slot->broker->sender, p);
         }

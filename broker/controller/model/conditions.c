@@ -13,7 +13,7 @@ unsigned conditions_of_broker(const struct ctx_broker *b)
                 return IS_OFFLINE;
         return when(b->voice != VOICE_HEARD, IS_UNHEARD) | when(b->rank != RANK_NORMAL, IS_DEMOTED) |
                when(b->health.stepped_down, IS_SICK) | when(b->drain, IS_DRAINING) |
-               when(b->stopping, IS_STOPPING) | when(!b->alive, IS_OFFLINE);
+               when(b->released, IS_RELEASED) | when(b->stopping, IS_STOPPING) | when(!b->alive, IS_OFFLINE);
 }
 
 unsigned conditions_of_slot(const struct ctx_partition *p, const struct ctx_slot *s)
@@ -26,6 +26,6 @@ unsigned conditions_of_replica(const struct election_replica *r)
 {
         return when(r->voice != VOICE_HEARD, IS_UNHEARD) | when(r->rank != RANK_NORMAL, IS_DEMOTED) |
                when(r->leaving, IS_LEAVING) | when(r->sick, IS_SICK) | when(r->bounced, IS_BOUNCED) |
-               when(r->draining, IS_DRAINING) | when(!r->alive, IS_OFFLINE) |
-               when(!r->assigned, IS_UNASSIGNED);
+               when(r->draining, IS_DRAINING) | when(r->draining && !r->recallable, IS_RELEASED) |
+               when(!r->alive, IS_OFFLINE) | when(!r->assigned, IS_UNASSIGNED);
 }

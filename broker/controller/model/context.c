@@ -118,6 +118,7 @@ void ctx_broker_set_dead(struct ctx *c, struct ctx_broker *b)
                 c->n_alive--;
         b->alive = false;
         b->health = (struct health_status){0};
+        b->stuck = false;
         b->epoch = -1;
 }
 
@@ -604,6 +605,8 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         .draining = s->broker->drain || (s->broker->stopping && p->leader != s->broker_id),
                         .stopped = s->stopped,
                         .mute = s->broker->mute,
+                        .recallable = s->broker->drain && !s->broker->released,
+                        .copies = !s->broker->stuck,
                         .bounced = s->bounced,
                         .sick = ctx_slot_is_sick(s),
                         .unverified = s->unverified,

@@ -54,6 +54,8 @@ struct ctx_broker {
         struct drain *drain; /* not NULL: no leadership, no ISR membership (R13: asked, not copied) */
         bool mute; /* drains, and fetches nothing that it begins to follow: an Apache Kafka broker that stops
                     */
+        bool released; /* drains, and has requested its controlled shutdown: nothing calls it back */
+        bool stuck;    /* it reports that its replicas outside the ISR copy nothing */
         bool stopping; /* stops with the whole cluster (D8): no leadership, but it stays in the ISRs */
         struct sender *sender;       /* while alive */
         struct health_status health; /* as it reports it; zeroed while it is not alive */
@@ -181,6 +183,11 @@ struct ctx_broker *ctx_broker_make(struct ctx *c, int32_t id)
 /* Takes over @info. The broker is alive from now on. */
 void ctx_broker_set_alive(struct ctx *c, struct ctx_broker *b, int64_t epoch, struct znode_broker *info);
 void ctx_broker_set_dead(struct ctx *c, struct ctx_broker *b);
+/* The broker epoch that names the process of a live broker: its first. */
+static inline int64_t ctx_broker_process(const struct ctx_broker *b)
+{
+        return b->info.first_epoch ?: b->epoch;
+}
 /* Whether it has stepped down for a fault that keeps it from responding to the controller. */
 static inline bool ctx_broker_is_unresponsive(const struct ctx_broker *b)
 {

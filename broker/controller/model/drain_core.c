@@ -1,6 +1,8 @@
 /* Verdicts of a drain; see the header. Pure. */
 #include "controller/model/drain_core.h"
 
+#include "controller/model/stop_check_core.h"
+
 #define SHORT_PHASE_PARTITIONS 500
 
 static const struct {
@@ -109,14 +111,33 @@ static bool awaits_sign_of_life(const struct drain_partition *p)
         return false;
 }
 
+static bool stop_must_wait(const struct drain_partition *p)
+{
+        struct stop_verdict v;
+
+        stop_check_judge(&(struct stop_check_partition){.state = p->state,
+                                                        .broker_id = p->broker_id,
+                                                        .min_isr = p->min_isr},
+                         &v);
+        return v.awaited && v.wait != STOP_WAIT_NEVER;
+}
+
 static void judge_followed(const struct drain_partition *p, struct drain_verdict *ret)
 {
+        bool is_recalled = leader_serves(p) && election_recalls(&p->state, p->broker_id);
+
         ret->in_isr = p->state.n_isr > 1 && in_isr(p, p->broker_id);
         ret->needed = ret->in_isr && leader_serves(p) && election_needs_draining(&p->state);
+        ret->needed |= is_recalled && stop_must_wait(p);
         if (ret->needed) {
                 ret->need = p->stop_sent && !p->busy ? DRAIN_NEED_FOLLOW : DRAIN_NEED_WAIT;
                 ret->stuck = !p->stop_sent && !p->busy;
                 ret->reason = DRAIN_REASON_MIN_ISR;
+        } else if (is_recalled) {
+                /* No wait would make its stop safer, so the drain is complete although it follows. */
+                ret->in_isr = false;
+                if (p->stop_sent)
+                        ret->need = p->busy ? DRAIN_NEED_WAIT : DRAIN_NEED_FOLLOW;
         } else if (!p->stopped) {
                 ret->need = p->stop_sent || awaits_sign_of_life(p) ? DRAIN_NEED_WAIT : DRAIN_NEED_STOP;
                 ret->reason = DRAIN_REASON_STOP_REPLICA_PENDING;
@@ -174,7 +195,7 @@ enum drain_state drain_state_of(const struct drain_totals *t)
 {
         if (t->moving > 0)
                 return DRAIN_DRAINING;
-        if (t->leaders > 0 || t->in_isr > 0)
+        if (t->leaders > 0 || t->in_isr > 0 || t->needed > 0)
                 return DRAIN_INCOMPLETE;
         /* The new leaders must have been told before the old one may go: the controller itself may be what
          * stops next, and then only its successor would tell them. */

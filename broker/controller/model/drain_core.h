@@ -34,7 +34,7 @@ struct drain_verdict {
         bool leads;  /* leads it with RF > 1: counted as remaining (R25) */
         bool single; /* leads it with RF = 1 (R16) */
         bool in_isr; /* follows it and is in an ISR with another member */
-        bool needed; /* it follows, and stays in the ISR for the sake of min.insync.replicas (D4) */
+        bool needed; /* it follows, and its stop waits for the sake of min.insync.replicas (D4) */
         bool stuck;  /* WAIT for something outside this drain: it does not keep a pass from ending */
         enum drain_reason reason; /* when leads, single or in_isr */
         bool never_safe;

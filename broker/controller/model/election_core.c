@@ -73,25 +73,58 @@ static bool is_worse(const struct election_input *in, const struct election_repl
         return r->sick && !(l && l->sick);
 }
 
-static bool needs_draining_under(const struct election_input *in, int32_t leader)
-{
-        int32_t replicas = 0, with = 0, without = 0;
+struct isr_count {
+        int32_t replicas, with, without; /* the last two are ISR members, with and without those that drain */
+};
 
-        if (in->min_isr <= 1)
-                return false;
+static struct isr_count count_isr(const struct election_input *in, int32_t leader)
+{
+        struct isr_count n = {0};
+
         for (int i = 0; i < in->n_replicas; i++) {
                 const struct election_replica *r = &in->replicas[i];
 
                 if (!r->assigned || r->leaving)
                         continue;
-                replicas++;
+                n.replicas++;
                 if (!serves(r) || !in_isr(in, r->id) || is_worse(in, r, leader))
                         continue;
-                with += !r->draining || !r->mute;
+                n.with += !r->draining || !r->mute;
                 /* A frozen or dead broker is about to leave the ISR. */
-                without += !r->draining && r->voice != VOICE_SILENT;
+                n.without += !r->draining && r->voice != VOICE_SILENT;
         }
-        return without < in->min_isr && with >= in->min_isr && replicas > in->min_isr;
+        return n;
+}
+
+static bool needs_draining_under(const struct election_input *in, int32_t leader)
+{
+        const struct isr_count n = count_isr(in, leader);
+
+        return in->min_isr > 1 && n.without < in->min_isr && n.with >= in->min_isr &&
+               n.replicas > in->min_isr;
+}
+
+static bool lacks_replicas_under(const struct election_input *in, int32_t leader)
+{
+        const struct isr_count n = count_isr(in, leader);
+
+        return in->min_isr > 1 && n.without < MIN(in->min_isr, n.replicas);
+}
+
+static bool recalls_under(const struct election_input *in, const struct election_replica *r, int32_t leader)
+{
+        return r && standing_allows(conditions_of_replica(r), USE_JOINS_ISR, IS_DRAINING) &&
+               lacks_replicas_under(in, leader);
+}
+
+bool election_lacks_replicas(const struct election_input *in)
+{
+        return lacks_replicas_under(in, in->leader);
+}
+
+bool election_recalls(const struct election_input *in, int32_t id)
+{
+        return recalls_under(in, find(in, id), in->leader);
 }
 
 bool election_needs_draining(const struct election_input *in)
@@ -109,7 +142,8 @@ static bool stays(const struct election_input *in, int32_t id, int32_t leader, b
                 return true;
         if (!serves(r) || leaves(in, r, leader) || is_worse(in, r, leader))
                 return false;
-        return !r->draining || (needed && r->assigned && !r->mute) || !(new_leader || r->stopped);
+        return !r->draining || (needed && r->assigned && !r->mute) || !(new_leader || r->stopped) ||
+               recalls_under(in, r, leader);
 }
 
 /* The leader itself is always kept: the ISR never gets empty (R22, KAFKA-5083). */

@@ -33,6 +33,8 @@ struct election_replica {
         bool assigned;   /* member of the assignment; false: only in the ISR, never elected */
         bool alive;      /* registered, and its log directory of this partition is online */
         bool draining;   /* R13, R15: no leadership, leaves the ISR */
+        bool recallable; /* draining, but its process stays until its stop is safe */
+        bool copies;     /* outside the ISR, it is expected to catch up without a restart */
         bool stopped;    /* its StopReplica is acknowledged or given up on (R11) */
         bool mute;       /* draining, and will not fetch again: of no use in an ISR */
         bool leaving;    /* its reassignment ends: no leadership, leaves the ISR (R60, KAFKA-1097) */
@@ -110,6 +112,10 @@ const struct election_replica *election_demotion_candidate(const struct election
  * and can waiting change that? Then they stay in it until another replica is in sync, or their process ends.
  * What is below already, or has too few replicas ever to be above without one, keeps nobody. */
 bool election_needs_draining(const struct election_input *in);
+/* Whether the ISR is below min.insync.replicas without its members that drain. */
+bool election_lacks_replicas(const struct election_input *in);
+/* Whether the draining replica @id therefore follows, and joins the ISR or stays in it. */
+bool election_recalls(const struct election_input *in, int32_t id);
 /* The first replica, when it may lead: assigned, in the ISR, alive, not demoted, draining, leaving or
  * restarted since. NULL: it may not. It may lead already. */
 const struct election_replica *election_preferred(const struct election_input *in);

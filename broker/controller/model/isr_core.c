@@ -43,11 +43,14 @@ static bool well_formed(const struct isr_current *cur, const struct isr_proposal
 static bool eligible(const struct isr_current *cur, const struct isr_proposal *p, int i)
 {
         const struct isr_member *m = member(cur, p->isr[i]);
+        /* The next election would remove a sick replica again, except under a sick leader, and a draining one
+         * unless the partition needs it. */
+        unsigned tolerated =
+                (member(cur, cur->leader)->conditions & IS_SICK) | (cur->lacks_replicas ? IS_DRAINING : 0U);
 
         if (ids_contain(cur->isr, cur->n_isr, p->isr[i]))
                 return true;
-        /* The next election would remove a sick replica again, except under a sick leader. */
-        if (!standing_allows(m->conditions, USE_JOINS_ISR, member(cur, cur->leader)->conditions & IS_SICK))
+        if (!standing_allows(m->conditions, USE_JOINS_ISR, tolerated))
                 return false;
         return !p->epochs || p->epochs[i] == -1 || p->epochs[i] == m->epoch;
 }

@@ -18,6 +18,7 @@ struct isr_current {
         int n_isr;
         const struct isr_member *members; /* assignment and ISR, each once */
         int n_members;
+        bool lacks_replicas; /* see election_lacks_replicas() */
 };
 
 struct isr_proposal {

@@ -3,6 +3,8 @@
 
 #include <assert.h>
 
+#include "controller/model/conditions.h"
+
 #define for_each_replica(r, in)                                                                              \
         for (const struct election_replica *(r) = (in)->replicas; (r) < (in)->replicas + (in)->n_replicas;   \
              (r)++)
@@ -125,9 +127,21 @@ static bool any_replica(const struct survey *s, const struct election_replica *r
         return isr_member(s, r) || (r->assigned && !r->leaving);
 }
 
+/* The partition has no leader, so any reservation weighs less. */
+static bool is_electable(const struct election_replica *r)
+{
+        return standing_allows(conditions_of_replica(r), USE_LEADS, ~0U);
+}
+
 static bool can_lead(const struct survey *s, const struct election_replica *r)
 {
-        return any_replica(s, r) && r->alive && !r->draining;
+        return any_replica(s, r) && is_electable(r);
+}
+
+/* A drained replica may have stopped following hours ago. */
+static bool can_be_forced(const struct survey *s, const struct election_replica *r)
+{
+        return can_lead(s, r) && !r->draining;
 }
 
 /* An empty log that no second eligible replica confirms may be a new disk whose broker has crashed since. */
@@ -201,10 +215,10 @@ static bool elect(const struct election_replica *r, enum recovery_verdict verdic
 {
         if (!r)
                 return false;
-        ret->verdict = r->draining ? RECOVERY_WAITING : verdict;
-        ret->leader = r->draining ? NULL : r;
+        ret->verdict = is_electable(r) ? verdict : RECOVERY_WAITING;
+        ret->leader = is_electable(r) ? r : NULL;
         ret->awaited[0] = r->id;
-        ret->n_awaited = r->draining;
+        ret->n_awaited = !is_electable(r);
         return true;
 }
 
@@ -220,7 +234,7 @@ static bool await_reports(const struct survey *s, replica_filter filter, struct 
 static bool await_brokers(const struct survey *s, replica_filter filter, struct recovery *ret)
 {
         for_each_replica (r, s->in)
-                if ((!r->alive || (r->draining && !r->reports)) && filter(s, r))
+                if ((!r->alive || (!is_electable(r) && !r->reports)) && filter(s, r))
                         ret->awaited[ret->n_awaited++] = r->id;
         ret->verdict = RECOVERY_WAITING;
         return ret->n_awaited > 0;
@@ -250,9 +264,9 @@ static void decide_safely(const struct survey *s, struct recovery *ret)
 static void decide_by_force(const struct survey *s, struct recovery *ret)
 {
         const struct election_replica *best = best_log(s, may_be_complete);
-        const struct election_replica *unknown = first_without_reports(s, any_replica);
+        const struct election_replica *unknown = first_without_reports(s, can_be_forced);
 
-        best = best && !best->draining ? longest_extension(s, best) : best_log(s, can_lead);
+        best = best && is_electable(best) ? longest_extension(s, best) : best_log(s, can_be_forced);
         if (unknown && (!best || best->report.end_offset == 0))
                 best = unknown;
         (void)elect(best, RECOVERY_FORCED, ret); /* without a candidate the wait continues */

@@ -27,6 +27,21 @@ struct slot_holder *slot_holder_of(struct znode_slot *s, int32_t broker)
         return NULL;
 }
 
+static bool has_drain(const struct slot_holder *h)
+{
+        return h->state == SLOT_DRAINING || h->suspended;
+}
+
+bool slot_drains_process(const struct slot_holder *h, int64_t process)
+{
+        return h && has_drain(h) && process <= h->epoch;
+}
+
+static int64_t process_of(const struct slot_peer *p)
+{
+        return p->first_epoch ?: p->epoch;
+}
+
 const struct slot_holder *slot_ahead_of(const struct znode_slot *s, int32_t broker)
 {
         for (size_t i = 0; i < s->n_holders; i++)
@@ -422,6 +437,15 @@ void slot_count_forced(struct znode_slot *s, int32_t broker, int64_t missing)
                 h->records_at_risk += missing;
 }
 
+static void declare_shutdown(struct znode_slot *s, const struct slot_peer *peers, size_t n)
+{
+        if (!slot_advance_shutdown(s, SHUTDOWN_DECLARED))
+                return;
+        s->shutdown_epoch = 0;
+        for (size_t i = 0; i < n; i++)
+                s->shutdown_epoch = MAX(s->shutdown_epoch, peers[i].epoch);
+}
+
 enum slot_verdict slot_take(struct znode_slot *s, const struct slot_ask *a, const struct slot_peer *peers,
                             size_t n_peers, const struct slot_now *now, const struct slot_holder **ret_holder)
 {
@@ -432,12 +456,12 @@ enum slot_verdict slot_take(struct znode_slot *s, const struct slot_ask *a, cons
         if (slot_id_is_over(s, a->broker, a->named_epoch, a->drain_id))
                 return SLOT_OVER;
         if (a->cluster_stop)
-                (void)slot_advance_shutdown(s, SHUTDOWN_DECLARED);
+                declare_shutdown(s, peers, n_peers);
         if (own)
                 return take_again(s, own, a, now, ret_holder);
         note_waiter(s, a, now);
         if (find_shutdown(s, peers, n_peers, a->some_missing, now) == SHUTDOWN_DETECTED)
-                (void)slot_advance_shutdown(s, SHUTDOWN_DECLARED);
+                declare_shutdown(s, peers, n_peers);
         ruling = rule(s, a, now);
         if (ruling.decision == RULING_GO) {
                 if (a->replace && !slot_in_shutdown(s))
@@ -454,6 +478,7 @@ enum slot_verdict slot_take(struct znode_slot *s, const struct slot_ask *a, cons
 
 static bool set_holder_state(struct slot_holder *h, enum slot_state to, const struct slot_now *now)
 {
+        h->suspended = to == SLOT_DOWN && h->state == SLOT_DRAINING;
         h->state = to;
         h->missing = -1;
         h->undone = false;
@@ -497,6 +522,11 @@ bool slot_follow_return(struct slot_holder *h, const struct slot_peer *p, const 
 static bool settle_holder(struct znode_slot *s, struct slot_holder *h, const struct slot_peer *p,
                           const struct slot_now *now, bool *ret_over)
 {
+        /* Only its ZooKeeper session has ended, and the process is still going to stop. */
+        if (p && p->epoch > h->epoch && slot_drains_process(h, process_of(p))) {
+                h->epoch = p->epoch;
+                return set_holder_state(h, SLOT_DRAINING, now);
+        }
         if (p && p->epoch > h->epoch) { /* D2: a newer life ends the drain */
                 note_end(s, h, SLOT_END_RETURNED, "its broker has started again", now);
                 h->epoch = p->epoch;
@@ -548,10 +578,22 @@ static bool settle_waiting(struct znode_slot *s, const struct slot_peer *peers, 
         return changed;
 }
 
+/* A broker that has been started is meant to serve, however its last process ended. */
+static bool shutdown_is_over(struct znode_slot *s, const struct slot_peer *peers, size_t n)
+{
+        for (size_t i = 0; slot_in_shutdown(s) && i < n; i++) {
+                const struct slot_holder *h = slot_holder_of(s, peers[i].id);
+
+                if (process_of(&peers[i]) > (h ? MIN(h->epoch, s->shutdown_epoch) : s->shutdown_epoch))
+                        return true;
+        }
+        return false;
+}
+
 bool slot_settle(struct znode_slot *s, const struct slot_peer *peers, size_t n_peers,
                  const struct slot_now *now)
 {
-        bool changed = settle_waiting(s, peers, n_peers, now), started = false;
+        bool changed = settle_waiting(s, peers, n_peers, now), ends = shutdown_is_over(s, peers, n_peers);
 
         if (s->n_holders > 0)
                 s->last_held_ms = now->mono_ms;
@@ -561,7 +603,9 @@ bool slot_settle(struct znode_slot *s, const struct slot_peer *peers, size_t n_p
                 bool over = false;
 
                 changed |= settle_holder(s, h, peer_of(peers, n_peers, h->broker), now, &over);
-                started |= over && slot_in_shutdown(s);
+                /* The shutdown let it skip the safety check, so it must request its stop again. */
+                over |= ends && h->state == SLOT_DRAINING;
+                h->suspended &= !ends;
                 if (!over && now->mono_ms >= h->until_ms) {
                         note_end(s, h, SLOT_END_EXPIRED, "its lease ran out", now);
                         over = changed = true;
@@ -573,9 +617,9 @@ bool slot_settle(struct znode_slot *s, const struct slot_peer *peers, size_t n_p
                 changed |= refresh_expiry(h, now);
                 i++;
         }
-        if (started)
+        if (ends)
                 (void)slot_advance_shutdown(s, SHUTDOWN_ENDED);
-        return changed;
+        return changed || ends;
 }
 
 bool slot_release_empty(struct znode_slot *s, int32_t broker, const struct slot_now *now)
@@ -622,10 +666,10 @@ bool slot_undo(struct znode_slot *s, int32_t broker, const char *note, const str
 
         /* One undo calls a cluster shutdown off for every broker that still runs. */
         for (struct slot_holder *h = s->holders; h < s->holders + s->n_holders; h++) {
-                if (h->state != SLOT_DRAINING || (h->broker != broker && !calls_off))
+                if (!has_drain(h) || (h->broker != broker && !calls_off))
                         continue;
                 note_end(s, h, SLOT_END_UNDONE, note, now);
-                (void)set_holder_state(h, SLOT_RETURNING, now);
+                (void)set_holder_state(h, h->suspended ? SLOT_DOWN : SLOT_RETURNING, now);
                 h->undone = changed = true;
         }
         (void)slot_advance_shutdown(s, SHUTDOWN_ENDED);

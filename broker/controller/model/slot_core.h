@@ -6,6 +6,8 @@
  *          |                        '---------------- undone (DELETE), bounced ------------------>  |
  *          '---- the lease ran out: from everywhere ----------- it serves again (return_core.h) ----'
  *
+ * A drain belongs to a process: if the same one registers again, DOWN returns to DRAINING.
+ *
  * One broker at a time, with two exceptions (docs/internals/decisions). In a stop of the whole cluster, asked
  * for as such or recognised because every broker asks within SHUTDOWN_WINDOW_MS, nobody waits. And who is
  * stopped by a signal, and cannot wait for ever, gets it beside its holder, to hand over what it leads; it is
@@ -42,6 +44,8 @@ struct slot_peer { /* a live broker */
         /* Only with `missing`. */
         int32_t leaders_owed;
         bool silent, stepped_down;
+
+        int64_t first_epoch; /* of its process; 0: `epoch` */
 };
 
 /* What decides whether a broker may stop while others hold the slot. */
@@ -128,6 +132,8 @@ void slot_touch_waiter(struct znode_slot *s, int32_t broker, const struct slot_n
 /* Who got the slot before @broker, which holds it too, and still has it; NULL: nobody, or @broker may stop
  * concurrently. */
 const struct slot_holder *slot_ahead_of(const struct znode_slot *s, int32_t broker);
+/* Whether @h, which may be NULL, is the drain of the process whose first broker epoch is @process. */
+bool slot_drains_process(const struct slot_holder *h, int64_t process);
 struct slot_holder *slot_holder_of(struct znode_slot *s, int32_t broker); /* NULL: none */
 /* A leader change from @broker could not wait for a successor that lacked @missing records; -1: unknown. */
 void slot_count_forced(struct znode_slot *s, int32_t broker, int64_t missing);

@@ -23,8 +23,10 @@ static const struct {
         {IS_SICK,        {LAST, LAST, LAST, LAST, NO,       LAST,    YES}},
         /* It may have lost its tail, so it leads only after its log has been compared. */
         {IS_BOUNCED,     {YES,  LAST, NO,   YES,  YES,      NO,      YES}},
-        /* Its broker is about to stop. */
-        {IS_DRAINING,    {LAST, NO,   NO,   NO,   NO,       NO,      NO}},
+        /* Its broker runs, so a partition that cannot do without it still gets it. */
+        {IS_DRAINING,    {LAST, LAST, NO,   LAST, NO,       NO,      NO}},
+        /* Its process is about to exit. */
+        {IS_RELEASED,    {LAST, NO,   NO,   NO,   NO,       NO,      NO}},
         /* It stays in the ISR, so that it can lead at the next start. */
         {IS_STOPPING,    {LAST, NO,   NO,   YES,  YES,      NO,      YES}},
         {IS_OFFLINE,     {NO,   NO,   NO,   NO,   NO,       NO,      NO}},

@@ -15,9 +15,10 @@ enum replica_condition {
         IS_SICK = 1 << 3,    /* its log is damaged, or its broker has stepped down */
         IS_BOUNCED = 1 << 4, /* its broker has registered again since it was last in sync */
         IS_DRAINING = 1 << 5,
-        IS_STOPPING = 1 << 6, /* with the whole cluster */
-        IS_OFFLINE = 1 << 7,  /* its broker is not registered, or its log directory has failed */
-        IS_UNASSIGNED = 1 << 8,
+        IS_RELEASED = 1 << 6, /* it drains, and its stop no longer waits for a verdict */
+        IS_STOPPING = 1 << 7, /* with the whole cluster */
+        IS_OFFLINE = 1 << 8,  /* its broker is not registered, or its log directory has failed */
+        IS_UNASSIGNED = 1 << 9,
 };
 
 enum replica_use {

@@ -208,6 +208,39 @@ static int32_t count_unheard(const struct stop_check_partition *p, const struct 
         return n;
 }
 
+static bool is_sound(const struct election_replica *r)
+{
+        return r->alive && r->assigned && impairment_of(r) == IMPAIRED_NOT && r->voice != VOICE_SILENT;
+}
+
+/* Whether the partition has a leader to copy from, or its election still waits for a live replica's report.
+ */
+static bool expects_leader(const struct stop_check_partition *p)
+{
+        for (const struct election_replica *r = p->state.replicas;
+             r < p->state.replicas + p->state.n_replicas; r++) {
+                bool may_be_elected = is_sound(r) && (in_isr(&p->state, r->id) || r->eligible) &&
+                                      r->reports && r->report.integrity == LOG_UNREPORTED;
+
+                if (may_be_elected || (r->id == p->state.leader && serves(p, r)))
+                        return true;
+        }
+        return false;
+}
+
+/* Whether @me, which is not in sync, is about to end an outage that its stop would prolong. */
+static bool is_awaited(const struct stop_check_partition *p, const struct election_replica *me,
+                       const struct others *o, int32_t min_isr)
+{
+        /* The restart of a sick or stuck broker may be its cure, and a released stop is not called back. */
+        bool can_join = is_sound(me) && me->copies && !me->leaving && (!me->draining || me->recallable);
+        bool is_lacking = o->in_sync < min_isr;
+        /* Otherwise the outage lasts until an offline broker returns, with or without this one. */
+        bool is_enough = 1 + o->in_sync + o->catching_up + o->draining + o->stopping >= min_isr;
+
+        return can_join && is_lacking && is_enough && expects_leader(p);
+}
+
 void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict *ret)
 {
         const struct election_replica *me = self(p);
@@ -233,12 +266,16 @@ void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict 
         if (ret->before == STOP_BELOW_MIN_ISR && counts &&
             o.in_sync + o.stopping_in_sync + o.draining_in_sync + 1 >= min_isr)
                 ret->before = STOP_SAFE;
+        ret->delays = !counts && !me->draining && ret->before > STOP_ONE_COPY && me->alive &&
+                      !health_is_sick(me->health);
+        ret->awaited = !counts && factor > 1 && is_awaited(p, me, &o, MIN(min_isr, factor));
+        /* Its stop is judged as if it had joined, so the outage does not excuse it. */
+        if (ret->awaited)
+                ret->before = STOP_SAFE;
         /* One that is not in sync takes nothing away, unless it is its own drain that keeps it out: then what
          * the drain has done already is what its stop means. */
-        if (!counts && !me->draining) {
-                ret->delays = ret->before > STOP_ONE_COPY && me->alive && !health_is_sick(me->health);
+        else if (!counts && !me->draining)
                 return;
-        }
         ret->risk = classify(o.in_sync, factor, min_isr);
         ret->wait = wait_for(&o, wanted(ret->risk, min_isr));
         ret->unclean = ret->risk == STOP_UNAVAILABLE && p->state.unclean && o.unclean;
@@ -265,6 +302,7 @@ void stop_check_add(struct stop_check *sum, const struct stop_check_item *item)
         sum->doomed += (harmed || indispensable) && v->wait == STOP_WAIT_NEVER;
         sum->unconfirmed += v->unconfirmed && !(harmed && v->wait != STOP_WAIT_NEVER);
         sum->delays += v->delays;
+        sum->awaited += v->awaited;
         sum->unclean += v->unclean;
         sum->never_safe += v->never_safe;
         if (v->risk != STOP_SAFE && sum->listed[v->risk] && sum->n_listed[v->risk] < sum->max)

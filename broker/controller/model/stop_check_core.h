@@ -38,6 +38,7 @@ struct stop_verdict {
         enum stop_wait wait;
         bool leads;       /* its leadership would have to move (RF > 1) */
         bool delays;      /* not in sync here while the partition needs it: stopping puts off the repair */
+        bool awaited;     /* not in sync, but about to make the partition writable again */
         bool unclean;     /* UNAVAILABLE, and unclean.leader.election.enable would lose messages instead */
         bool never_safe;  /* RF <= min.insync.replicas: stopping any replica blocks acks=all */
         bool unconfirmed; /* the drain relies on a replica whose broker has not responded to the controller */
@@ -66,6 +67,7 @@ struct stop_check {
                            waiting can change it */
         int32_t doomed; /* the same, but no wait can change it */
         int32_t delays, unclean, never_safe, unconfirmed; /* partitions of which that holds */
+        int32_t awaited;
         int32_t settings_unknown; /* replicated partitions whose min.insync.replicas is not known */
         struct stop_check_item *listed[N_STOP_RISKS]; /* the caller's memory, `max` each; NULL: no list */
         size_t n_listed[N_STOP_RISKS], max;

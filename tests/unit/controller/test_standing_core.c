@@ -9,7 +9,7 @@
 #include "controller/model/standing_core.h"
 
 #define GONE  (IS_OFFLINE | IS_UNASSIGNED)
-#define STOPS (IS_DRAINING | IS_STOPPING)
+#define STOPS (IS_DRAINING | IS_RELEASED | IS_STOPPING)
 
 static void expect(enum replica_use use, unsigned tolerated, unsigned excluding)
 {
@@ -30,7 +30,7 @@ static void a_failover_accepts_more_than_a_planned_change(void **state)
 {
         (void)state;
         expect(USE_LEADS, 0, GONE | STOPS | IS_BOUNCED | IS_LEAVING | IS_SICK);
-        expect(USE_LEADS, ~0U, GONE | STOPS);
+        expect(USE_LEADS, ~0U, GONE | IS_RELEASED | IS_STOPPING);
         expect(USE_TAKES_OVER, 0, GONE | STOPS | IS_BOUNCED | IS_LEAVING | IS_SICK | IS_UNHEARD);
         expect(USE_TAKES_OVER, ~0U, GONE | STOPS | IS_BOUNCED | IS_LEAVING);
 }
@@ -38,15 +38,15 @@ static void a_failover_accepts_more_than_a_planned_change(void **state)
 static void a_shutdown_keeps_replicas_in_the_isr_and_in_metadata(void **state)
 {
         (void)state;
-        expect(USE_JOINS_ISR, 0, GONE | IS_DRAINING | IS_LEAVING | IS_SICK);
-        expect(USE_JOINS_ISR, ~0U, GONE | IS_DRAINING | IS_LEAVING);
-        expect(USE_IS_ADVERTISED, 0, IS_OFFLINE | IS_DRAINING);
+        expect(USE_JOINS_ISR, 0, GONE | IS_DRAINING | IS_RELEASED | IS_LEAVING | IS_SICK);
+        expect(USE_JOINS_ISR, ~0U, GONE | IS_RELEASED | IS_LEAVING);
+        expect(USE_IS_ADVERTISED, 0, IS_OFFLINE | IS_DRAINING | IS_RELEASED);
 }
 
 static void a_demoted_broker_gets_replicas_but_regains_no_leaders(void **state)
 {
         (void)state;
-        expect(USE_GETS_REPLICAS, 0, IS_OFFLINE | IS_DRAINING | IS_SICK);
+        expect(USE_GETS_REPLICAS, 0, IS_OFFLINE | IS_DRAINING | IS_RELEASED | IS_SICK);
         expect(USE_REGAINS_LEADERS, ~0U, GONE | STOPS | IS_BOUNCED | IS_LEAVING | IS_DEMOTED);
 }
 
