@@ -142,9 +142,15 @@ static bool about_to_join(const struct leader_replica *r, int64_t now_ms)
         return r->last_fetch_ms - r->last_caught_up_ms <= JOIN_WINDOW_MS; /* else the writers are faster */
 }
 
+bool leader_awaits_lone_sync(const struct leader *l)
+{
+        /* No other replica stays eligible, so a power failure here would lose committed records. */
+        return l->syncs_alone && l->synced < l->durable_end && leader_isr_size(l) == 1;
+}
+
 static void maybe_advance_hw(struct leader *l, int64_t now_ms, struct leader_effects *ret)
 {
-        int64_t hw = l->syncs ? MIN(l->leo, l->synced) : l->leo;
+        int64_t hw = l->syncs || leader_awaits_lone_sync(l) ? MIN(l->leo, l->synced) : l->leo;
 
         /* F2: a fenced leader acknowledges nothing. KAFKA-15583: what consumers saw below
          * min.insync could still be lost with the last replica. */
@@ -233,6 +239,8 @@ int leader_begin(struct leader *l, const struct leader_start *s, struct leader_e
                 .may_commit = s->may_commit,
                 .syncs = s->syncs,
                 .synced = s->synced,
+                .syncs_alone = s->syncs_alone,
+                .durable_end = s->leo,
                 .proposal = l->proposal + 1, /* answers to the old epoch's proposals match nothing */
                 .replicas = replicas,
                 .n_replicas = n,
@@ -489,6 +497,7 @@ static void commit_isr(struct leader *l, const struct leader_isr_result *a)
                         r->in_isr = true;
         }
         l->partition_epoch = a->partition_epoch;
+        l->durable_end = l->leo;
 }
 
 /* A committed ISR is adopted as it was answered, also when it isn't ours: the controller's state is the

@@ -43,7 +43,10 @@ struct leader {
         int64_t confirmation_ms; /* how long a fetch confirms the leader epoch; 0: the lease is required */
         /* The topic wants every record synced: ours is one of the replicas that must have done so. */
         bool syncs;
-        int64_t synced; /* up to where our log is on disk; counts with @syncs */
+        int64_t synced;   /* up to where our log is on disk; counts with @syncs */
+        bool syncs_alone; /* as the only member of the ISR, it syncs up to `durable_end` before it commits */
+        int64_t durable_end; /* behind the last record that may have been written with acks=all; the caller
+                                raises it before each such append */
         enum isr_state isr_state;
         uint32_t proposal; /* number of the latest one; answers to others are stale */
         struct leader_replica *replicas;
@@ -62,9 +65,9 @@ struct leader_start {
         const int32_t *replicas, *isr;
         int32_t n_replicas, n_isr;
         int64_t lag_max_ms, confirmation_ms, leo, hw, synced, now_ms;
-        bool syncs;
+        bool syncs, syncs_alone;
         bool was_leader; /* has not followed since @l began. What it knows of the followers' logs still holds
-                            when @epoch is the next one */
+                                    when @epoch is the next one */
         bool may_commit;
 };
 
@@ -75,6 +78,8 @@ void leader_done(struct leader *l);
 
 void leader_on_append(struct leader *l, int64_t leo, int64_t now_ms, struct leader_effects *ret);
 
+/* Whether the high watermark waits for a sync because no follower is in the ISR. */
+bool leader_awaits_lone_sync(const struct leader *l);
 /* Our log is on disk up to @offset. */
 void leader_on_sync(struct leader *l, int64_t offset, int64_t now_ms, struct leader_effects *ret);
 

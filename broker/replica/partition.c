@@ -24,6 +24,8 @@
  * after that. */
 #define GAP_GRACE_MS  2000
 #define GAP_RECENT_MS 10000
+/* With fewer replicas, every planned restart would leave the leader alone, and slow its writes. */
+#define LONE_SYNC_REPLICAS 3
 
 static const struct {
         const char *name;
@@ -122,6 +124,7 @@ void partition_take_effects(struct partition *p, const struct leader_effects *e,
         ret->settled |= e->start_moved;
         ret->propose |= e->propose;
         ret->retry_isr |= e->retry;
+        ret->flush |= leader_awaits_lone_sync(&p->leader);
 }
 
 /* --- life --- */
@@ -299,6 +302,7 @@ static int begin_leading(struct partition *p, const struct partition_assignment 
                 .leo = partition_log_end_offset(p->log),
                 .hw = p->hw,
                 .syncs = p->syncs,
+                .syncs_alone = a->n_replicas >= LONE_SYNC_REPLICAS,
                 .synced = partition_log_recovery_point(p->log),
                 .now_ms = now_ms,
                 .was_leader = p->role == REPLICA_LEADER,
@@ -514,6 +518,8 @@ void partition_append_locked(struct partition *p, log_append_fn *append, uint8_t
         partition_log_write_behind(p->log, false);
         effects->appended = true;
         partition_changed(p);
+        if (!ret->is_unprotected)
+                p->leader.durable_end = ret->required_offset;
         leader_on_append(&p->leader, partition_log_end_offset(p->log), clock_mono_ms(), &e);
         partition_take_effects(p, &e, effects);
 }
@@ -608,6 +614,7 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
         if (atomic_load(&p->env->cluster_stops))
                 acks = -1;
         ret->error = partition_write_error(p, lease, acks);
+        ret->is_unprotected = acks != -1;
         ret->transfers = acks != -1 && p->transfer.active;
         /* The controller may already be electing a successor that would not have this batch. */
         ret->sealed = ret->error == KAFKA_NONE && ret->transfers &&
@@ -691,7 +698,7 @@ int partition_flush(struct partition *p, struct partition_effects *ret)
                 leader_on_sync(&p->leader, partition_log_recovery_point(log), clock_mono_ms(), &e);
                 partition_take_effects(p, &e, ret);
                 /* What came meanwhile, or was missed because of an error that passes. */
-                ret->flush = r == 0 && partition_log_flush_due(log, clock_real_ms());
+                ret->flush = r == 0 && (ret->flush || partition_log_flush_due(log, clock_real_ms()));
         }
         ret->settled = true;
         pthread_mutex_unlock(&p->lock);

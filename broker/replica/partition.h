@@ -189,6 +189,7 @@ struct partition_append {
         uint32_t term;
         int64_t base_offset, required_offset /* the HW to wait for */, log_start_offset;
         int64_t append_time_ms; /* of every record, where the topic says so; else -1 */
+        bool is_unprotected;    /* written with acks=0 or acks=1; partition_append_locked() reads it */
         bool syncs;             /* with acks=1: partition_leader_ack_state() is to be waited for */
         bool transfers;  /* with acks=0 and acks=1: the same, because leadership is being transferred */
         bool sealed;     /* rejected for that reason: see partition_sealed_until_ms() */

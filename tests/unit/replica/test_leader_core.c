@@ -749,9 +749,33 @@ static void a_late_fetch_of_an_earlier_registration_changes_nothing(void **state
         leader_done(&l);
 }
 
+static void a_lone_leader_syncs_what_it_has_and_then_only_for_acks_all(void **state)
+{
+        struct leader_start s = start_of(5, (int32_t[]){1}, 1, 10, 8);
+        struct leader l = {0};
+        struct leader_effects e;
+
+        (void)state;
+        s.syncs_alone = true;
+        assert_int_equal(leader_begin(&l, &s, &e), 0);
+        assert_true(leader_awaits_lone_sync(&l));
+        assert_int_equal(l.hw, 8);
+        leader_on_sync(&l, 10, 0, &e);
+        (void)append(&l, 11, 0);
+        assert_int_equal(l.hw, 11);
+        l.durable_end = 13;
+        assert_false(append(&l, 13, 0).hw_moved);
+        leader_on_sync(&l, 12, 0, &e);
+        assert_int_equal(l.hw, 12);
+        leader_on_sync(&l, 13, 0, &e);
+        assert_false(leader_awaits_lone_sync(&l));
+        leader_done(&l);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_lone_leader_syncs_what_it_has_and_then_only_for_acks_all),
                 cmocka_unit_test(the_hw_is_the_smallest_end_in_the_isr),
                 cmocka_unit_test(a_lone_leader_commits_at_once),
                 cmocka_unit_test(the_hw_never_moves_back),

@@ -658,6 +658,7 @@ static void commits_go_on_when_the_lease_is_back(void **state)
         assert_int_equal(append(f->p).error, KAFKA_NOT_LEADER_OR_FOLLOWER);
         lease = true;
         assert_int_equal(append(f->p).error, KAFKA_NONE);
+        assert_int_equal(partition_flush(f->p, &e), 0);
         assert_int_equal(partition_high_watermark(f->p), 1);
         f->env.lease_valid = NULL;
 }
