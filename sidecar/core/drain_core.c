@@ -489,15 +489,18 @@ static void on_epoch_over(struct drain *d, enum drain_phase verdict, int64_t now
         d->why = DRAIN_WHY_DISAGREE;
 }
 
-/* The other replicas of what the broker still leads go down with it, so no successor will appear. */
-static bool leaders_are_stranded(const struct drain_event *ev)
+/* The other replicas of what the broker still leads go down with it, so no successor will appear. Or an
+ * operator has forced a stop that was waiting for one. */
+static bool leaders_are_stranded(const struct drain *d, const struct drain_event *ev)
 {
         bool is_stuck = ev->controller.state == CONTROLLER_INCOMPLETE && ev->controller.remaining > 0;
 
         bool is_accepted = ev->ruling.decision == RULING_GO &&
                            (ev->ruling.gap == GAP_TOO_FEW_REPLICAS || stop_gap_may_be_unsafe(ev->ruling.gap));
 
-        return is_stuck && ev->with_neighbours && is_accepted;
+        bool is_forced = d->params.stops_anyway && ev->ruling.cause == CAUSE_REPLICAS;
+
+        return is_stuck && (ev->with_neighbours || is_forced) && is_accepted;
 }
 
 /* D3: nothing failed; it is somebody else's turn. A fixed deadline goes on meanwhile (L2). */
@@ -573,7 +576,7 @@ static void on_answer(struct drain *d, const struct drain_event *ev, int64_t now
                 note_counts(d, ev, now_ms);
                 if (state == CONTROLLER_CLEARED && !wait_withholds_verdict(d)) {
                         succeed(d, DRAIN_CLEARED, now_ms, fx);
-                } else if (leaders_are_stranded(ev)) {
+                } else if (leaders_are_stranded(d, ev)) {
                         end(d, DRAIN_INCOMPLETE, DRAIN_WHY_UNSAFE, now_ms, fx);
                 } else if (d->state == DRAIN_REQUESTING || waits(d)) {
                         set_state(d, DRAIN_DRAINING);
