@@ -37,6 +37,36 @@ class StopRecords(SuccessorCase):
                          ("drained", "records_at_risk", RECORDS))
         self.assertIn("acks=1", record["unprotected"])
 
+    def lose_the_leaders_session(self):
+        epoch = self.cluster[LEADER].try_get("/v1/broker")["epoch"]
+        self.cluster[LEADER].end_session()
+        c.wait_for("it registers again", lambda: (self.cluster[LEADER].try_get("/v1/broker") or {}).get("epoch", 0)
+                   > epoch)
+        self.fault.unlink()
+
+    def test_a_stop_that_joins_a_drain_learns_what_an_expiry_has_cost(self):
+        self.create()
+        self.write_ahead_of_successor()
+        self.addCleanup(self.undo, LEADER)
+        self.drain(LEADER)
+        self.wait_until_move_waits()
+        self.lose_the_leaders_session()
+        record = self.record_of(self.hook())
+        self.assertEqual((record["gap"], record["records_at_risk"]), ("records_at_risk", None))
+
+    def test_an_expiry_counts_while_the_stop_waits_for_its_turn(self):
+        self.create()
+        self.drain(BYSTANDER)
+        self.wait_drained(BYSTANDER)
+        self.write_ahead_of_successor()
+        self.addCleanup(self.undo, LEADER)
+        hook = self.hook()
+        c.wait_for("it waits", lambda: (s := self.drain_status(LEADER)) and s["state"] == "waiting_for_slot")
+        self.lose_the_leaders_session()
+        self.undo(BYSTANDER)
+        record = self.record_of(hook)
+        self.assertEqual((record["gap"], record["records_at_risk"]), ("records_at_risk", RECORDS))
+
     def test_a_shutdown_waits_until_the_follower_has_the_records(self):
         self.create()
         self.write_ahead_of_successor()

@@ -258,7 +258,7 @@ static void a_takeover_undoes_the_drain_of_the_holder_and_is_recorded(void **sta
 /* --- through failovers (R28) --- */
 
 /* KAFKA-849 */
-static void a_drained_broker_does_not_get_leadership_back_from_a_new_controller(void **state)
+static void a_new_controller_elects_a_drained_broker_only_as_the_last_replica(void **state)
 {
         const int32_t ids[] = {3, 2};
 
@@ -271,10 +271,10 @@ static void a_drained_broker_does_not_get_leadership_back_from_a_new_controller(
         drain_get(c, 2, &seen);
         assert_string_equal(seen.status.drain_id, "two");
         node_stop(c, 3); /* the leader: only the one that drains is left */
-        wait_leader(c, "t", 0, -1);
-        assert_int_equal(cluster_active_id(c), 2);
-        drain_undo(c, 2, &seen);
+        fake_broker_hold(c->nodes[2].broker, TOLD_STOP, false);
         wait_leader(c, "t", 0, 2);
+        assert_int_equal(cluster_active_id(c), 2);
+        drain_wait(c, 2, DRAIN_INCOMPLETE, &seen);
 }
 
 /* R28 as it stands in KAFKA-340: brokers 0 and 1 (here 1 and 2), two replicas, 1 leads and is controller. */
@@ -693,7 +693,7 @@ int main(int argc, char **argv)
                 TEST(who_drains_and_asks_keeps_the_lease),
                 TEST(an_undone_drain_keeps_the_slot_until_its_memberships_are_back),
                 TEST(a_takeover_undoes_the_drain_of_the_holder_and_is_recorded),
-                TEST(a_drained_broker_does_not_get_leadership_back_from_a_new_controller),
+                TEST(a_new_controller_elects_a_drained_broker_only_as_the_last_replica),
                 TEST(the_case_of_R28_does_not_bring_leadership_back),
                 TEST(the_slot_of_a_broker_that_is_down_survives_its_controller),
                 TEST(what_a_controller_knew_of_a_drain_goes_with_its_office),

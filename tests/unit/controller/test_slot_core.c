@@ -499,9 +499,69 @@ static void the_holder_can_declare_a_shutdown_under_another_drain_id(void **stat
         assert_true(slot_in_shutdown(s));
 }
 
+static void change_controller(void)
+{
+        cleanup_with(buf_donep) struct buf out = {0};
+
+        buf_init(&out, 0);
+        assert_int_equal(znode_slot_encode(s, &out), 0);
+        assert_int_equal(znode_slot_decode((const char *)out.data, out.len, s), 0);
+        slot_adopt(s, 0, &now);
+}
+
+static void register_third(int64_t first_epoch)
+{
+        n_peers = 2;
+        (void)settle();
+        change_controller();
+        n_peers = 3;
+        peers[2] = (struct slot_peer){
+                .id = 3, .epoch = peers[2].epoch + 100, .first_epoch = first_epoch, .missing = 1};
+        (void)settle();
+}
+
+static void a_drain_lasts_as_long_as_its_process(void **state)
+{
+        (void)state;
+        assert_int_equal(take(3, "a"), SLOT_GRANTED);
+        register_third(102);
+        register_third(102);
+        assert_int_equal(s->holders[0].state, SLOT_DRAINING);
+        register_third(0);
+        assert_int_equal(s->holders[0].state, SLOT_RETURNING);
+        register_third(peers[2].epoch);
+        assert_int_equal(s->holders[0].state, SLOT_RETURNING);
+}
+
+static void a_drain_that_is_undone_between_two_sessions_does_not_resume(void **state)
+{
+        (void)state;
+        assert_int_equal(take(3, "a"), SLOT_GRANTED);
+        n_peers = 2;
+        assert_true(settle());
+        assert_true(slot_undo(s, 3, "", &now));
+        register_third(102);
+        assert_int_equal(s->holders[0].state, SLOT_RETURNING);
+}
+
+static void a_new_process_ends_a_shutdown_and_a_new_session_does_not(void **state)
+{
+        (void)state;
+        (void)take_as((struct slot_ask){.broker = 1, .cluster_stop = true}, "a");
+        register_third(102);
+        assert_true(slot_in_shutdown(s));
+        register_third(0);
+        assert_false(slot_in_shutdown(s));
+        assert_int_equal(take(2, "b"), SLOT_GRANTED);
+        assert_int_equal(take(1, "a"), SLOT_HELD);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                TEST(a_drain_lasts_as_long_as_its_process),
+                TEST(a_drain_that_is_undone_between_two_sessions_does_not_resume),
+                TEST(a_new_process_ends_a_shutdown_and_a_new_session_does_not),
                 TEST(who_stops_in_any_case_holds_it_beside_the_first),
                 TEST(a_relapse_or_silence_restarts_a_settling_time_that_outlasts_the_lease),
                 TEST(the_wait_for_leaders_ends_when_they_are_back_or_at_its_limit),

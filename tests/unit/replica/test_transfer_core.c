@@ -117,9 +117,26 @@ static void another_successor_lifts_the_seal_until_it_has_caught_up(void **state
 
 #define fixture_test(name) cmocka_unit_test_setup(name, set_up)
 
+static void only_the_announced_successor_of_a_sealed_transfer_lacks_nothing(void **state)
+{
+        struct fixture *f = *state;
+
+        (void)poll_for(f, 2, 1);
+        assert_int_equal(transfer_abandoned(&f->transfer, &f->leader, 2), 40);
+        f->replicas[1].leo = 100;
+        (void)poll_for(f, 2, 2);
+        transfer_on_unprotected_append(&f->transfer, 101); /* not acknowledged yet */
+        assert_int_equal(transfer_abandoned(&f->transfer, &f->leader, 2), 0);
+        assert_int_equal(transfer_abandoned(&f->transfer, &f->leader, SUCCESSOR_ANNOUNCED), 0);
+        assert_int_equal(transfer_abandoned(&f->transfer, &f->leader, 3), 51);
+        assert_int_equal(transfer_abandoned(&f->transfer, &f->leader, SUCCESSOR_UNKNOWN), 51);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup(only_the_announced_successor_of_a_sealed_transfer_lacks_nothing,
+                                       set_up),
                 fixture_test(acks_do_not_wait_outside_a_transfer),
                 fixture_test(a_lagging_successor_slows_writes_but_does_not_stop_them),
                 fixture_test(records_appended_while_catching_up_are_handed_over_too),

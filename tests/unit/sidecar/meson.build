@@ -17,6 +17,7 @@ foreach name, deps : {
     'host': [],
     'kafka_view': [],
     'pod_rules': [],
+    'proof_core': [],
     'shared_host': [],
     'slot_record': [],
     'shutdown_lock': [],

@@ -106,7 +106,7 @@ static void an_object_with_a_member_missing_is_refused(void **state)
                 /* Older sidecars and their records lack these. */
                 if (list_has("intent,affected_topics,unprotected,forced_moves,records_at_risk,forecast,"
                              "ruling,ruling_cause,gap,queue,terms,blocked_seconds,"
-                             "unreplicated_records,wait_exit,closed_exit",
+                             "unreplicated_records,wait_exit,closed_exit,proof",
                              ',', key))
                         assert_int_equal(drain_status_from_json(copy, &back), 0);
                 else

@@ -1,0 +1,99 @@
+/* When the stop of a broker that is outside an ISR waits. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "controller/model/stop_check_core.h"
+
+static struct election_replica replicas[3];
+static struct stop_check_partition partition;
+
+/* Broker 1 leads alone, broker 2 catches up and would stop, and broker 3 is dead. */
+static void given(void)
+{
+        static const int32_t isr[] = {1, 3};
+
+        for (int32_t i = 0; i < 3; i++)
+                replicas[i] = (struct election_replica){.id = i + 1, .assigned = true, .alive = i < 2, .copies = true, .reports = true};
+        partition = (struct stop_check_partition){.state = {.has_state = true, .leader = 1, .isr = isr, .n_isr = 1, .replicas = replicas, .n_replicas = 3}, .broker_id = 2, .min_isr = 2};
+}
+
+static struct ruling rule(void)
+{
+        struct stop_check_item item = {.min_isr = partition.min_isr};
+        struct stop_check sum = {0};
+        struct stop_facts facts;
+
+        stop_check_judge(&partition, &item.verdict);
+        stop_check_add(&sum, &item);
+        facts = stop_facts_of_partitions(&sum);
+        return stop_ruling(&facts, (struct stop_policy){0});
+}
+
+static void a_needed_replica_waits_until_its_stop_is_released(void **state)
+{
+        (void)state;
+        given();
+        assert_int_equal(rule().decision, RULING_WAIT);
+        replicas[1].draining = replicas[1].recallable = true;
+        assert_int_equal(rule().decision, RULING_WAIT);
+        replicas[1].recallable = false;
+        assert_int_equal(rule().decision, RULING_GO);
+}
+
+static void a_sick_or_stuck_broker_can_be_restarted(void **state)
+{
+        (void)state;
+        given();
+        replicas[1].copies = false;
+        assert_int_equal(rule().decision, RULING_GO);
+        given();
+        replicas[1].health = HEALTH_DISK_HUNG;
+        assert_int_equal(rule().decision, RULING_GO);
+}
+
+static void of_two_that_catch_up_the_second_may_stop_once_the_first_has_joined(void **state)
+{
+        (void)state;
+        given();
+        replicas[2].alive = true;
+        assert_int_equal(rule().decision, RULING_WAIT);
+        partition.state.n_isr = 2;
+        assert_int_equal(rule().decision, RULING_GO);
+}
+
+static void it_waits_for_an_election_but_not_for_a_dead_leader(void **state)
+{
+        (void)state;
+        given();
+        partition.state.leader = -1;
+        assert_int_equal(rule().decision, RULING_WAIT);
+        replicas[0].alive = false;
+        replicas[2].alive = true;
+        assert_int_equal(rule().decision, RULING_GO);
+}
+
+static void without_a_replica_to_spare_it_stops_unprotected(void **state)
+{
+        (void)state;
+        given();
+        partition.state.n_replicas = 2;
+        assert_int_equal(rule().decision, RULING_GO);
+        assert_int_equal(rule().gap, GAP_TOO_FEW_REPLICAS);
+}
+
+int main(void)
+{
+const struct CMUnitTest tests[] = {
+cmocka_unit_test(a_needed_replica_waits_until_its_stop_is_released),
+cmocka_unit_test(a_sick_or_stuck_broker_can_be_restarted),
+cmocka_unit_test(of_two_that_catch_up_the_second_may_stop_once_the_first_has_joined),
+cmocka_unit_test(it_waits_for_an_election_but_not_for_a_dead_leader),
+cmocka_unit_test(without_a_replica_to_spare_it_stops_unprotected),
+};
+
+return cmocka_run_group_tests(tests, NULL, NULL);
+}
