@@ -10,7 +10,8 @@ SECOND = "45a997c61b135800c4e0e32f275ff1986cfe635e"
 THIRD = "4f6f6c5f83b18330b487862288f1e39f30a80878"  # format version 3
 FOURTH = "7eaedc9dce18e124fb517c2c79013e942508a25a"  # format version 4
 FIFTH = "50c0886baca34033d539048019925e793855a63a"  # format version 5
-COMMITS = (FIRST, SECOND, THIRD, FOURTH, FIFTH)
+SIXTH = "201389ed816d2b52e4299a3201e093bcdec94e07"  # format version 6
+COMMITS = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH)
 PROGRAMS = ("broker/stepdown-broker", "broker/cli/stepdown", "sidecar/stepdown-sidecar")
 CCACHE = (c.SUPPORT / "setup", "ccache")
 

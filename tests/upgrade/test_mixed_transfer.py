@@ -43,5 +43,9 @@ class FifthRelease(MixedReleases):
     commit = release.FIFTH
 
 
+class SixthRelease(MixedReleases):
+    commit = release.SIXTH
+
+
 if __name__ == "__main__":
     unittest.main()

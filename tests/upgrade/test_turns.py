@@ -62,5 +62,13 @@ class NewControllerWithFifthRelease(NewController):
     commit = release.FIFTH
 
 
+class NewControllerWithSixthRelease(NewController):
+    commit = release.SIXTH
+
+
 class ControllerOfFifthRelease(ReleasedController):
     commit = release.FIFTH
+
+
+class ControllerOfSixthRelease(ReleasedController):
+    commit = release.SIXTH

@@ -260,5 +260,9 @@ class RollingUpgradeFromFifthRelease(RollingUpgradeFromSecondRelease):
     commit = release.FIFTH
 
 
+class RollingUpgradeFromSixthRelease(RollingUpgradeFromSecondRelease):
+    commit = release.SIXTH
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -26,11 +26,10 @@ static void undo_done(struct controller *c, struct slot_op *op, int r)
                 return;
         }
         drain_follow_slot(c);
-        drain_answer(c, q,
-                     conditions_of_broker(ctx_broker(&c->ctx, q->broker_id)) & IS_OFFLINE
-                             ? KAFKA_BROKER_NOT_AVAILABLE
-                             : KAFKA_NONE,
-                     false);
+        if (conditions_of_broker(ctx_broker(&c->ctx, q->broker_id)) & IS_OFFLINE)
+                drain_serve(c, q); /* which confirms that before it says so */
+        else
+                drain_answer(c, q, KAFKA_NONE, false);
 }
 
 static void undo(struct controller *c, struct drain_call *q)
