@@ -256,11 +256,12 @@ static bool order_drain(struct roll_broker *b, struct roll_order *ret)
 
 static bool advance_draining(struct roll *r, struct roll_broker *b, int64_t now_ms, struct roll_order *ret)
 {
-        if (r->answered && (!b->now.registered || is_renewed(b, false))) {
+        if (r->answered && is_renewed(b, false)) {
                 enter(b, ROLL_WAITING, now_ms); /* it ended by itself: there is nothing to undo */
                 return false;
         }
-        if (has_shifted(r, now_ms))
+        /* If only its session has ended, the drain would resume with the next one. */
+        if (has_shifted(r, now_ms) || (r->answered && !b->now.registered))
                 return order(b, ROLL_JOB_UNDO, ret);
         if (!b->drained)
                 return order_drain(b, ret);
@@ -571,7 +572,9 @@ void roll_on_result(struct roll *r, int32_t id, enum roll_job job, enum roll_res
                 enter(b, ROLL_WAITING, now_ms); /* where it failed, the drain's lease ends it */
         } else if (job == ROLL_JOB_DRAIN) {
                 b->drained = result == ROLL_OK;
-                if (result != ROLL_OK)
+                if (result == ROLL_NOT_YET)
+                        b->retry_at_ms = now_ms + r->params.retry_ms;
+                else if (result != ROLL_OK)
                         enter(b, ROLL_WAITING, now_ms);
                 if (result == ROLL_FAILED || result == ROLL_HARM)
                         roll_end(r, ROLL_DRAIN_FAILED, id, now_ms);

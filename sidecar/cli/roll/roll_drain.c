@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/list.h"
 #include "drain/drain_run.h"
 
@@ -92,6 +93,24 @@ static void report_topics(const struct work *w, const char *effect, const char *
         free(text);
 }
 
+static bool has_risked_records(const struct drain_status *st)
+{
+        return st->forced.count > 0 || st->proof.abandoned != 0;
+}
+
+/* No stop follows this drain, and the next drain of its broker would know nothing of what it has cost. */
+static void end_if_records_at_risk(const struct work *w, const struct drain_status *st)
+{
+        const struct roll_backend_events *ev = w->drains->events;
+        struct roll *roll = &w->drains->record->roll;
+        bool has_vanished = !roll_find(roll, w->id)->now.registered || result_of(w, st) == ROLL_NOT_YET;
+
+        if (!has_risked_records(st) && !(has_vanished && st->proof.leads))
+                return;
+        ev->say(w->id, stop_gap_text(GAP_RECORDS_AT_RISK), ev->userdata);
+        roll_end(roll, ROLL_DRAIN_FAILED, w->id, clock_mono_ms());
+}
+
 /* The host's stop record replaces this verdict, but not every roll can read one. */
 static void report_gap(const struct work *w, const struct drain_status *st, struct roll_note *note)
 {
@@ -100,9 +119,7 @@ static void report_gap(const struct work *w, const struct drain_status *st, stru
 
         note->verdict[0] = '\0';
         /* The next broker could lose records for the same reason. */
-        roll_find(&w->drains->record->roll, w->id)->unclean =
-                st->forced.count > 0 || st->proof.abandoned != 0 ||
-                (result_of(w, st) == ROLL_NOT_YET && drain_status_unprotected(st));
+        roll_find(&w->drains->record->roll, w->id)->unclean |= has_risked_records(st);
         if (!drain_status_unprotected(st))
                 return;
         (void)snprintf(note->verdict, sizeof(note->verdict), "%s, unprotected", drain_phase_name(st->state));
@@ -122,8 +139,8 @@ static int on_over(struct loop *l, void *userdata)
         (void)l;
         if (result != ROLL_OK)
                 describe(st, text, sizeof(text));
-        if (result == ROLL_NOT_YET && drain_status_unprotected(st))
-                report_gap(w, st, note);
+        if (w->job == ROLL_JOB_UNDO || result != ROLL_OK)
+                end_if_records_at_risk(w, st);
         if (w->job == ROLL_JOB_DRAIN && result == ROLL_OK) {
                 note->moved = st->moved;
                 note->drain_ms = st->state == DRAIN_CLEARED ? ROLL_UNKNOWN : st->elapsed_ms;
