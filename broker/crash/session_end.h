@@ -1,8 +1,9 @@
 /* Ends the ZooKeeper session of a dead process: it resumes the session with its ticket, and closes it.
  *
  * The caller must have proof that the process is dead, because a live broker would go on acknowledging writes
- * under its lease. A late or repeated attempt is harmless: it names a session, never a broker or a znode, and
- * for that reason it also needs no ACL. The result is logged. On the loop's thread only. */
+ * under its lease. An attempt names a session, never a broker or a znode, so it needs no ACL and can be
+ * repeated. It must not be late, because a server can issue the same ID again after its host's reboot. The
+ * result is logged. On the loop's thread only. */
 #pragma once
 
 #include "base/loop.h"

@@ -1,4 +1,4 @@
-/* What another process needs to end a ZooKeeper session. It is a secret of the broker's user.
+/* What another process needs to end a ZooKeeper session.
  *
  *   {"session":72057594037927937,"password":[16 bytes],"timeout_ms":6000,"servers":"10.0.0.1:2181,::1:2181"}
  *

@@ -141,7 +141,7 @@ int zk_hosts_resolve(const struct zk_hosts *h, char **ret)
 {
         cleanup_with(buf_donep) struct buf out = {0};
         char found[MAX_ADDRESSES][80];
-        size_t n = 0;
+        size_t n = 0, distinct = 0;
         int r;
 
         buf_init(&out, 0);
@@ -165,7 +165,13 @@ int zk_hosts_resolve(const struct zk_hosts *h, char **ret)
                 r = buf_printf(&out, "%s%s", out.len > 0 ? "," : "", found[i]);
                 if (r < 0)
                         return r;
+                distinct++;
         }
+        /* The library advances by two addresses after each failure (ZOOKEEPER-2466). In an even list it would
+         * try only half of them, and never reach the one at which it pauses. */
+        r = distinct % 2 == 0 ? buf_printf(&out, ",%s", found[0]) : 0;
+        if (r < 0)
+                return r;
         *ret = strndup((const char *)out.data, out.len);
         return *ret ? 0 : -ENOMEM;
 }

@@ -15,9 +15,9 @@ struct zk_hosts *zk_hosts_free(struct zk_hosts *h);
 DEFINE_FREEP(struct zk_hosts, zk_hosts_free)
 bool zk_hosts_numeric(const struct zk_hosts *h); /* all are IP literals: resolving does not block */
 
-/* Resolve now, in this thread: "ip:port,ip:port" in a stable order, duplicates removed, as the library reads
- * it
- * ("::1:2181"). One name resolved is enough. -EHOSTUNREACH when none is, -ENOMEM. */
+/* Resolve now, in this thread: "ip:port,ip:port" in a stable order, as the library reads it ("::1:2181").
+ * Only the first address can occur twice, which makes their number odd. One name resolved is enough.
+ * -EHOSTUNREACH when none is, -ENOMEM. */
 int zk_hosts_resolve(const struct zk_hosts *h, char **ret) must_check;
 
 /* The same in a thread of its own. @fn runs on @loop unless zk_resolution_abandon() came first; @addresses is

@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 #include <zookeeper/zookeeper.h>
 
+#include "base/slog.h"
 #include "zk/zk.h"
 #include "zk/zk_auth.h"
 #include "zk/zk_hosts.h"
@@ -160,6 +161,7 @@ struct zk {
         int64_t last_beat_ms, last_nudge_ms, lost_since_ms;
 
         /* own loop's thread only */
+        struct slog_gate resolve_gate;
         struct zk_resolution *resolution;
         char *addresses; /* what the handle was given */
         int64_t retry_delay_ms, last_resolve_ms;

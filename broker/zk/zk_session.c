@@ -17,6 +17,7 @@
 #define RETRY_MIN_MS          100
 #define RETRY_MAX_MS          5000
 #define RESOLVE_AGAIN_MS      5000 /* servers may have moved: names are asked again while disconnected */
+#define RESOLVE_SOON_MS       250  /* while a connection could still save the session */
 
 static const struct {
         const char *name;
@@ -165,6 +166,7 @@ static void on_lost(struct zk *z)
         z->lost_since_ms = clock_mono_ms();
         if (!was)
                 return;
+        zk_rouse(z); /* the next tick resolves the names again */
         metric_add(&zk_metric_disconnects, 1);
         slog_warning("zk-disconnected", "connection to ZooKeeper lost; the session may still be valid",
                      SL_INT("session", atomic_load(&z->session_id)));
@@ -297,7 +299,11 @@ static void on_resolved(int r, char *addresses, void *userdata)
         state = z->state;
         zk_unlock(z);
         if (r < 0) {
-                slog_warning("zk-resolve-failed", "cannot resolve any host in zookeeper.connect", SL_ERR(r));
+                int64_t suppressed;
+
+                if (slog_gate_pass(&z->resolve_gate, clock_mono_ms(), &suppressed))
+                        slog_warning("zk-resolve-failed", "cannot resolve any host in zookeeper.connect",
+                                     SL_ERR(r));
                 if (state == ZKS_STARTING)
                         retry_later(z);
         } else if (state == ZKS_STARTING) {
@@ -440,8 +446,9 @@ static int on_tick(struct loop *l, void *userdata)
                     now_ms - list_entry(z->sent.next, struct zk_req, node)->sent_us / 1000 > NUDGE_AFTER_MS)
                         zk_send_nudge(z);
         } else if (z->state == ZKS_CONNECTING) {
-                again = now_ms - z->lost_since_ms >= RESOLVE_AGAIN_MS &&
-                        now_ms - z->last_resolve_ms >= RESOLVE_AGAIN_MS;
+                bool is_urgent = now_ms - z->lost_since_ms < z->session_timeout_ms;
+
+                again = now_ms - z->last_resolve_ms >= (is_urgent ? RESOLVE_SOON_MS : RESOLVE_AGAIN_MS);
         }
         z->resting = is_resting(z);
         /* Half a beat, so that a beat is late by half an interval at most. */

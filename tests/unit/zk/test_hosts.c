@@ -23,10 +23,12 @@ static void resolves_to(const char *connect, const char *expected, const char *e
         assert_string_equal(addresses, expected);
 }
 
-static void addresses_come_sorted_and_once(void **state)
+static void addresses_come_sorted_and_in_an_odd_number(void **state)
 {
         (void)state;
-        resolves_to("127.0.0.2:5,127.0.0.1,127.0.0.2:5/kafka/", "127.0.0.1:2181,127.0.0.2:5", "/kafka");
+        resolves_to("127.0.0.2:5,127.0.0.1,127.0.0.2:5/kafka/", "127.0.0.1:2181,127.0.0.2:5,127.0.0.1:2181",
+                    "/kafka");
+        resolves_to("127.0.0.2:5,127.0.0.2:5", "127.0.0.2:5", "");
 }
 
 static void ipv6_addresses_are_written_as_the_library_reads_them(void **state)
@@ -34,7 +36,7 @@ static void ipv6_addresses_are_written_as_the_library_reads_them(void **state)
         zhandle_t *zh;
 
         (void)state;
-        resolves_to("[::1]:2181,127.0.0.1:2182/a", "127.0.0.1:2182,::1:2181", "/a");
+        resolves_to("[::1]:2181,127.0.0.1:2182/a", "127.0.0.1:2182,::1:2181,127.0.0.1:2182", "/a");
         zoo_set_debug_level(ZOO_LOG_LEVEL_ERROR);
         zh = zookeeper_init("::1:2181", NULL, 1000, NULL, NULL, 0);
         assert_non_null(zh);
@@ -56,7 +58,7 @@ static void what_is_no_list_of_hosts_is_refused(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(addresses_come_sorted_and_once),
+                cmocka_unit_test(addresses_come_sorted_and_in_an_odd_number),
                 cmocka_unit_test(ipv6_addresses_are_written_as_the_library_reads_them),
                 cmocka_unit_test(what_is_no_list_of_hosts_is_refused),
         };
