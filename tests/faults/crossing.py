@@ -287,20 +287,21 @@ class Crossing:
 
         def serves():
             view = h.views[-1]
+            for leader in {view.partitions[name].leader for name in judge.wrongly_led(h, view)}:
+                self.console.watch(1)
+                if self.console.drain_state(self.console.brokers[leader]) == "lost":
+                    end(h.drains, leader)
             return len(h.down(now())) == len(self.brokers) or (
                 view.time > began and not judge.unserved(h, view, began) and not judge.wrongly_led(h, view))
 
         self.settle("the running brokers serve what they can", serves)
 
     def tempt_barred_brokers(self):
-        """An election must give a drained or demoted broker nothing, unless its status reports the drain as lost."""
+        """An election must give a drained or demoted broker nothing."""
         if judge.brokers_at(self.history.drains + self.history.demotions, now()):
             self.console.watch(DWELL_S)
             self.console.query(self.this, "preferred-election", "--timeout", "5s")
             self.console.watch(1)
-        for broker_id in judge.brokers_at(self.history.drains, now()):
-            if self.console.drain_state(self.console.brokers[broker_id]) == "lost":
-                end(self.history.drains, broker_id)
 
     def repair(self):
         """Removes every cause for a wait. A broker that its unit is working on is left for the next call."""

@@ -9,7 +9,9 @@ import network
 from crossing import EVENTS, OPERATIONS, STATES, further, pairs
 
 LISTS = (OPERATIONS, STATES, EVENTS)
-FEW = ("roll:healthy:none:1",)
+# Commit 201389ed fails all but the first; the last in only some runs.
+FEW = ("roll:healthy:none:1", "stop:behind:expire-controller:1", "drain:catching-up:crash-other:1",
+       "drain:healthy:expire-this:1", "shutdown:healthy:crash-other:1", "stop:dead:expire-this:1")
 
 
 class Plans(unittest.TestCase):
