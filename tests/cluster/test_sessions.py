@@ -246,8 +246,8 @@ class Reconnects(SessionCase):
 
         self.lose(broker, self.close_while_cut_off)
 
-        # The drain was the old registration's; what only this broker has is led by it again, in a newer epoch.
-        c.wait_for("the drain is over", lambda: (s := self.drain_status(broker.id)) and s["state"] == "none")
+        # The drain belongs to the process; what only this broker has is led by it again, in a newer epoch.
+        c.wait_for("the drain resumes", lambda: (s := self.drain_status(broker.id)) and s["state"] == "incomplete")
         c.wait_for("it leads", lambda: [p["leader_epoch"] > leader_epoch for p in self.leaders(broker.id, "stuck")] == [True])
 
         mark = len(broker.log)
