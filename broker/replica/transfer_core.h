@@ -48,7 +48,6 @@ enum transfer_state transfer_state(const struct transfer *t, int64_t now_ms);
 bool transfer_may_ack(const struct transfer *t, const struct leader *l, int64_t end_offset);
 
 #define SUCCESSOR_UNKNOWN   (-1) /* any member of the ISR may lead next */
-#define SUCCESSOR_ANNOUNCED (-2) /* the controller has ended the leadership without naming the next leader   \
-                                  */
+#define SUCCESSOR_ANNOUNCED (-2) /* the controller has not named the next leader again */
 /* An upper bound of the unprotected records that are lost if leadership passes to @successor now. */
 int64_t transfer_abandoned(const struct transfer *t, const struct leader *l, int32_t successor);

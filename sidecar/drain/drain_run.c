@@ -769,36 +769,6 @@ void drain_run_set_broker(struct drain_run *run, int32_t broker)
 
 /* --- the snapshot --- */
 
-/* The words of the last refusal say more than the reason's own; but they are stale once all is well. */
-static void describe(struct drain_run *run, struct drain_status *s)
-{
-        if (run->has_cause && s->ruling.cause != CAUSE_NONE && s->why == wait_why(s->ruling.cause))
-                return;
-        if (run->has_cause && s->why == DRAIN_WHY_NONE && run->core.controller_state != CONTROLLER_NONE &&
-            (drain_phase_is_active(s->state) || s->state == DRAIN_CLEARED || s->state == DRAIN_DRAINED))
-                return;
-        if (s->state == DRAIN_CLUSTER_STOP && s->ruling.gap != GAP_NONE)
-                text_copy(s->message, sizeof(s->message),
-                          "the cluster cannot record the shutdown, so declare it on each host");
-        else if (s->state == DRAIN_INCOMPLETE && s->ruling.cause == CAUSE_CLUSTER_SHUTDOWN)
-                text_copy(s->message, sizeof(s->message), stop_cause_text(s->ruling.cause));
-        else if (run->core.exit == EXIT_EXPIRED)
-                text_copy(s->message, sizeof(s->message), exit_text(EXIT_EXPIRED));
-        else if (s->why == DRAIN_WHY_BROKER_SILENT)
-                (void)snprintf(s->message, sizeof(s->message), "%s: %s", drain_why_text(s->why),
-                               run->broker_message);
-        else if ((s->state == DRAIN_DRAINED || s->state == DRAIN_CLEARED) && s->ruling.gap != GAP_NONE)
-                text_copy(s->message, sizeof(s->message), stop_gap_text(s->ruling.gap));
-        else if (s->why == DRAIN_WHY_SINGLE)
-                text_copy(s->message, sizeof(s->message), drain_why_text(s->why));
-        else if (s->why == DRAIN_WHY_NONE || s->state == DRAIN_WAITING || s->state == DRAIN_WAITING_SAFE)
-                s->message[0] = '\0';
-        else if (s->message[0] == '\0' ||
-                 (drain_phase_is_ended(s->state) && s->why != DRAIN_WHY_REFUSED &&
-                  s->why != DRAIN_WHY_NO_CONTROLLER && s->why != DRAIN_WHY_UNDO_FAILED))
-                text_copy(s->message, sizeof(s->message), drain_why_text(s->why));
-}
-
 const struct drain_status *drain_run_status(struct drain_run *run)
 {
         const struct drain *d = &run->core;
@@ -851,7 +821,7 @@ const struct drain_status *drain_run_status(struct drain_run *run)
         s->forecast = drain_phase_is_waiting(d->state) && !d->far_back
                               ? forecaster_ask(run->forecaster, FORECAST_FOR_STOP, run->broker)
                               : (struct forecast){.phase = FORECAST_NONE};
-        describe(run, s);
+        drain_status_explain(s, d, run->has_cause, run->broker_message);
         drain_status_add_exit(s, d, run->broker_message, now_ms);
         return s;
 }

@@ -58,6 +58,9 @@ struct drain_status {
 void drain_status_add_exit(struct drain_status *s, const struct drain *d, const char *failure,
                            int64_t now_ms);
 
+/* Sets `message` from @d. @has_cause: it holds the cluster's explanation, which stays while that applies. */
+void drain_status_explain(struct drain_status *s, const struct drain *d, bool has_cause,
+                          const char *broker_message);
 /* Completes `forced` with what the proof shows or fails to show. It can be repeated. */
 void drain_status_count_risk(struct drain_status *s);
 

@@ -1,4 +1,7 @@
-/* Whether a stop is protected, and how many records it has put at risk. See drain_status.h. */
+/* Whether a stop is protected, why, and how many records it has put at risk. See drain_status.h. */
+#include <stdio.h>
+
+#include "base/text.h"
 #include "drain/drain_status.h"
 
 /* Whether the broker stops, or has died, without proof that it had transferred every leader. */
@@ -43,4 +46,35 @@ const char *drain_status_unprotected(const struct drain_status *s)
         if (!stops || gap == GAP_NONE)
                 return NULL;
         return s->message[0] && gap != GAP_RECORDS_AT_RISK ? s->message : stop_gap_text(gap);
+}
+
+/* The words of the last refusal say more than the reason's own; but they are stale once all is well. */
+void drain_status_explain(struct drain_status *s, const struct drain *d, bool has_cause,
+                          const char *broker_message)
+{
+        if (has_cause && s->ruling.cause != CAUSE_NONE && s->why == wait_why(s->ruling.cause))
+                return;
+        if (has_cause && s->why == DRAIN_WHY_NONE && d->controller_state != CONTROLLER_NONE &&
+            (drain_phase_is_active(s->state) || s->state == DRAIN_CLEARED || s->state == DRAIN_DRAINED))
+                return;
+        if (s->state == DRAIN_CLUSTER_STOP && s->ruling.gap != GAP_NONE)
+                text_copy(s->message, sizeof(s->message),
+                          "the cluster cannot record the shutdown, so declare it on each host");
+        else if (s->state == DRAIN_INCOMPLETE && s->ruling.cause == CAUSE_CLUSTER_SHUTDOWN)
+                text_copy(s->message, sizeof(s->message), stop_cause_text(s->ruling.cause));
+        else if (d->exit == EXIT_EXPIRED)
+                text_copy(s->message, sizeof(s->message), exit_text(EXIT_EXPIRED));
+        else if (s->why == DRAIN_WHY_BROKER_SILENT)
+                (void)snprintf(s->message, sizeof(s->message), "%s: %s", drain_why_text(s->why),
+                               broker_message);
+        else if ((s->state == DRAIN_DRAINED || s->state == DRAIN_CLEARED) && s->ruling.gap != GAP_NONE)
+                text_copy(s->message, sizeof(s->message), stop_gap_text(s->ruling.gap));
+        else if (s->why == DRAIN_WHY_SINGLE)
+                text_copy(s->message, sizeof(s->message), drain_why_text(s->why));
+        else if (s->why == DRAIN_WHY_NONE || s->state == DRAIN_WAITING || s->state == DRAIN_WAITING_SAFE)
+                s->message[0] = '\0';
+        else if (s->message[0] == '\0' ||
+                 (drain_phase_is_ended(s->state) && s->why != DRAIN_WHY_REFUSED &&
+                  s->why != DRAIN_WHY_NO_CONTROLLER && s->why != DRAIN_WHY_UNDO_FAILED))
+                text_copy(s->message, sizeof(s->message), drain_why_text(s->why));
 }

@@ -342,8 +342,8 @@ class Stopping(ClusterCase):
             totals = load.finish()
         self.assertEqual((totals["lost"], totals["out_of_order"]), (0, 0), totals)
 
-    def test_a_session_lost_while_draining_clears_the_drain(self):
-        """D2: a newer registration is another incarnation; it serves and leads again."""
+    def test_a_session_lost_while_draining_keeps_the_drain(self):
+        """A drain belongs to the process, not to its registration."""
         self.cluster.create_topic("expired", 12, 3, min_insync_replicas=2)
         self.cluster.wait_in_sync()
         victim = next(x for x in self.cluster.brokers if x is not self.cluster.controller())
@@ -357,8 +357,9 @@ class Stopping(ClusterCase):
             c.wait_for("it is gone", lambda: (v := other.try_get("/v1/cluster")) and len(v["brokers"]) == 2)
             victim.signal(signal.SIGCONT)
             c.wait_for("it is registered anew", lambda: (s := victim.try_get("/v1/broker")) and s["epoch"] > epoch)
+            self.assertEqual(self.wait_drained(victim.id)["drain_id"], "expires")
+            self.undo(victim.id)
             self.cluster.wait_in_sync()
-            self.assertEqual(self.drain_status(victim.id)["state"], "none")
             totals = load.finish()
         self.assertEqual((totals["lost"], totals["out_of_order"]), (0, 0), totals)
 

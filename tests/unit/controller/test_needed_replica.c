@@ -17,8 +17,16 @@ static void given(void)
         static const int32_t isr[] = {1, 3};
 
         for (int32_t i = 0; i < 3; i++)
-                replicas[i] = (struct election_replica){.id = i + 1, .assigned = true, .alive = i < 2, .copies = true, .reports = true};
-        partition = (struct stop_check_partition){.state = {.has_state = true, .leader = 1, .isr = isr, .n_isr = 1, .replicas = replicas, .n_replicas = 3}, .broker_id = 2, .min_isr = 2};
+                replicas[i] = (struct election_replica){
+                        .id = i + 1, .assigned = true, .alive = i < 2, .copies = true, .reports = true};
+        partition = (struct stop_check_partition){.state = {.has_state = true,
+                                                            .leader = 1,
+                                                            .isr = isr,
+                                                            .n_isr = 1,
+                                                            .replicas = replicas,
+                                                            .n_replicas = 3},
+                                                  .broker_id = 2,
+                                                  .min_isr = 2};
 }
 
 static struct ruling rule(void)
@@ -87,13 +95,13 @@ static void without_a_replica_to_spare_it_stops_unprotected(void **state)
 
 int main(void)
 {
-const struct CMUnitTest tests[] = {
-cmocka_unit_test(a_needed_replica_waits_until_its_stop_is_released),
-cmocka_unit_test(a_sick_or_stuck_broker_can_be_restarted),
-cmocka_unit_test(of_two_that_catch_up_the_second_may_stop_once_the_first_has_joined),
-cmocka_unit_test(it_waits_for_an_election_but_not_for_a_dead_leader),
-cmocka_unit_test(without_a_replica_to_spare_it_stops_unprotected),
-};
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_needed_replica_waits_until_its_stop_is_released),
+                cmocka_unit_test(a_sick_or_stuck_broker_can_be_restarted),
+                cmocka_unit_test(of_two_that_catch_up_the_second_may_stop_once_the_first_has_joined),
+                cmocka_unit_test(it_waits_for_an_election_but_not_for_a_dead_leader),
+                cmocka_unit_test(without_a_replica_to_spare_it_stops_unprotected),
+        };
 
-return cmocka_run_group_tests(tests, NULL, NULL);
+        return cmocka_run_group_tests(tests, NULL, NULL);
 }

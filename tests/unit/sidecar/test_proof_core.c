@@ -73,12 +73,12 @@ static void a_broker_that_vanishes_with_leaders_is_unprotected(void **state)
 
 int main(void)
 {
-const struct CMUnitTest tests[] = {
-cmocka_unit_test(a_stop_answers_for_what_is_abandoned_after_it_begins),
-cmocka_unit_test(a_missed_beginning_excuses_nothing),
-cmocka_unit_test(lost_evidence_is_unknown),
-cmocka_unit_test(a_broker_that_vanishes_with_leaders_is_unprotected),
-};
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_stop_answers_for_what_is_abandoned_after_it_begins),
+                cmocka_unit_test(a_missed_beginning_excuses_nothing),
+                cmocka_unit_test(lost_evidence_is_unknown),
+                cmocka_unit_test(a_broker_that_vanishes_with_leaders_is_unprotected),
+        };
 
-return cmocka_run_group_tests(tests, NULL, NULL);
+        return cmocka_run_group_tests(tests, NULL, NULL);
 }
