@@ -105,6 +105,8 @@ static int put_holder(const struct slot_holder *h, struct buf *out)
                 r = r < 0 ? r : put_text(out, "rack", h->rack);
         if (h->host[0])
                 r = r < 0 ? r : put_text(out, "host", h->host);
+        if (h->before_shutdown)
+                r = r < 0 ? r : buf_append_str(out, ",\"before_shutdown\":true");
         if (h->suspended)
                 r = r < 0 ? r : buf_append_str(out, ",\"suspended\":true");
         if (h->concurrent)
@@ -227,6 +229,7 @@ static int take_holder(const json_t *o, struct slot_holder *h)
         int state, r;
 
         h->missing = -1;
+        h->before_shutdown = json_is_true(json_object_get(o, "before_shutdown"));
         h->suspended = json_is_true(json_object_get(o, "suspended"));
         h->concurrent = json_is_true(json_object_get(o, "concurrent"));
         h->intent = stop_intent_or_undecided(json_string_value(json_object_get(o, "intent")));

@@ -14,8 +14,8 @@
  * It also drops "host", the advertised address by which the other brokers of a host recognize a holder that
  * is down, and "forced_moves" and "records_at_risk", which a holder has once a move was forced.
  *
- * A holder that went down while it was draining has "suspended", and a shutdown has "shutdown_epoch". An
- * older controller drops both.
+ * A holder that went down while it was draining has "suspended". A shutdown has "shutdown_epoch", and earlier
+ * holders have "before_shutdown". An older controller drops all three.
  *
  * "failures" is omitted if empty: [{"broker":2,"count":1,"at_ms":…,"delays_return":true}]. An older
  * controller drops it, and returns leadership as after a drain.
@@ -55,7 +55,8 @@ struct slot_holder {
         char drain_id[ZNODE_SLOT_TEXT_SIZE], reason[ZNODE_SLOT_TEXT_SIZE], requested_by[ZNODE_SLOT_TEXT_SIZE];
         char rack[ZNODE_SLOT_TEXT_SIZE], host[ZNODE_SLOT_TEXT_SIZE];
         bool concurrent;
-        bool suspended; /* SLOT_DOWN: its drain resumes if the same process registers again */
+        bool before_shutdown; /* its drain was granted before a shutdown, and outlasts it */
+        bool suspended;       /* SLOT_DOWN: its drain resumes if the same process registers again */
         enum slot_state state;
         enum stop_intent intent;
         int64_t since_ms, expires_ms, deadline_ms; /* deadline 0: none */

@@ -83,7 +83,7 @@ void drain_resume(struct controller *c, struct ctx_broker *b)
                         ctl_resign_soon(c, "out of memory for a drain");
                         return;
                 }
-                slog_notice("drain-taken-over", "resuming a drain after a change of controller or session",
+                slog_notice("drain-taken-over", "resuming a drain that still holds the slot",
                             SL_INT("broker", b->id), SL_STR("drain_id", h->drain_id),
                             SL_INT("leaders", b->leaders_multi));
                 ctl_log_change(c, "Drain %s of broker %d goes on: leaders:%d", h->drain_id, (int)b->id,
@@ -187,7 +187,10 @@ void drain_follow_slot(struct controller *c)
                 b->stopping = holds && slot_in_shutdown(slot);
                 if (was_stopping && !b->stopping && b->alive) {
                         follow_after_all(c, b);
-                        leader_return_on_back(c, b);
+                        if (holds)
+                                drain_resume(c, b);
+                        else
+                                leader_return_on_back(c, b);
                 }
                 if (!b->drain || (holds && !slot_in_shutdown(slot)))
                         continue;

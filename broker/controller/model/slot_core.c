@@ -441,6 +441,8 @@ static void declare_shutdown(struct znode_slot *s, const struct slot_peer *peers
 {
         if (!slot_advance_shutdown(s, SHUTDOWN_DECLARED))
                 return;
+        for (size_t i = 0; i < s->n_holders; i++)
+                s->holders[i].before_shutdown = true;
         s->shutdown_epoch = 0;
         for (size_t i = 0; i < n; i++)
                 s->shutdown_epoch = MAX(s->shutdown_epoch, peers[i].epoch);
@@ -604,8 +606,10 @@ bool slot_settle(struct znode_slot *s, const struct slot_peer *peers, size_t n_p
 
                 changed |= settle_holder(s, h, peer_of(peers, n_peers, h->broker), now, &over);
                 /* The shutdown let it skip the safety check, so it must request its stop again. */
-                over |= ends && h->state == SLOT_DRAINING;
-                h->suspended &= !ends;
+                if (ends && !h->before_shutdown) {
+                        over |= h->state == SLOT_DRAINING;
+                        h->suspended = false;
+                }
                 if (!over && now->mono_ms >= h->until_ms) {
                         note_end(s, h, SLOT_END_EXPIRED, "its lease ran out", now);
                         over = changed = true;
@@ -664,9 +668,10 @@ bool slot_undo(struct znode_slot *s, int32_t broker, const char *note, const str
         bool waited = undo_waiting(s, broker, note, now);
         bool calls_off = slot_in_shutdown(s), changed = waited || calls_off;
 
-        /* One undo calls a cluster shutdown off for every broker that still runs. */
+        /* One undo calls a cluster shutdown off for every broker that still runs. An earlier drain of another
+         * broker continues. */
         for (struct slot_holder *h = s->holders; h < s->holders + s->n_holders; h++) {
-                if (!has_drain(h) || (h->broker != broker && !calls_off))
+                if (!has_drain(h) || (h->broker != broker && (!calls_off || h->before_shutdown)))
                         continue;
                 note_end(s, h, SLOT_END_UNDONE, note, now);
                 (void)set_holder_state(h, h->suspended ? SLOT_DOWN : SLOT_RETURNING, now);

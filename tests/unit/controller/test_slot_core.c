@@ -556,9 +556,23 @@ static void a_new_process_ends_a_shutdown_and_a_new_session_does_not(void **stat
         assert_int_equal(take(1, "a"), SLOT_HELD);
 }
 
+static void a_drain_outlasts_a_later_shutdown(void **state)
+{
+        (void)state;
+        assert_int_equal(take(2, "maintenance"), SLOT_GRANTED);
+        (void)take_as((struct slot_ask){.broker = 1, .cluster_stop = true}, "a");
+        assert_true(slot_undo(s, 1, "", &now));
+        (void)take_as((struct slot_ask){.broker = 1, .cluster_stop = true}, "b");
+        register_third(0);
+        assert_false(slot_in_shutdown(s));
+        assert_true(slot_drains_process(slot_holder_of(s, 2), 101));
+        assert_null(slot_holder_of(s, 1));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                TEST(a_drain_outlasts_a_later_shutdown),
                 TEST(a_drain_lasts_as_long_as_its_process),
                 TEST(a_drain_that_is_undone_between_two_sessions_does_not_resume),
                 TEST(a_new_process_ends_a_shutdown_and_a_new_session_does_not),
