@@ -74,7 +74,6 @@ sidecar_lib = static_library('sidecar', files(
         'driver/kafka/stop_exits_core.c',
         'driver/kafka/stop_facts_core.c',
         'driver/kafka/stop_queue_core.c',
-        'driver/kafka/unreplicated.c',
         'driver/kafka/view.c',
         'driver/kafka/view_core.c',
         'driver/kafka/visibility.c',

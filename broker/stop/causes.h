@@ -29,6 +29,8 @@ enum stop_cause {
         CAUSE_QUORUM,
         CAUSE_BROKER_SILENT,
         CAUSE_REPLICAS,       /* partitions would go offline or below min.insync.replicas, unless it waits */
+        CAUSE_UNREPLICATED,   /* a follower that Kafka may elect is not caught up */
+        CAUSE_SPARE_BEHIND,   /* nor is one that a partition needs for min.insync.replicas */
         CAUSE_CLUSTER_HEALTH, /* the cluster objects for a reason of its own */
         CAUSE_ZOOKEEPER_QUORUM, /* the ensemble needs the server that stops with the broker's host */
         CAUSE_SLOTLESS_PEER,    /* another node has taken its turn by the clock */
@@ -89,6 +91,11 @@ enum stop_gap stop_gap_parse(const char *name);
 enum stop_gap stop_cause_gap(enum stop_cause cause);
 /* What a stop lacks after its leadership transfers. A negative @records_at_risk is unknown. */
 enum stop_gap stop_transfer_gap(int64_t forced_moves, int64_t records_at_risk);
+/* Whether only the log ends show @cause. A moment of load can produce it in a healthy cluster. */
+static inline bool stop_cause_is_lag(enum stop_cause cause)
+{
+        return cause == CAUSE_UNREPLICATED || cause == CAUSE_SPARE_BEHIND;
+}
 /* Whether a stop that waits for @cause waits for the drain slot. Otherwise it waits until it is safe. */
 bool stop_cause_is_slot(enum stop_cause cause);
 /* Whether a stop with this gap may cause harm that a later stop would avoid. */

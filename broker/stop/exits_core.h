@@ -1,5 +1,5 @@
-/* The exits: the only ways in which a stop leaves its wait although it is not known to be safe. Pure; any
- * thread.
+/* The exits: the evidence with which a stop leaves its wait although it is not known to be safe. Without one,
+ * only an operator, a deadline or the gate's failure policy ends the wait. Pure; any thread.
  *
  * The Kafka driver, the stop hook and the stand-alone gate each describe what they see in an observation, and
  * exit_judge() decides for all of them. A wrong wait costs one command and a wrong exit costs an outage, so
@@ -19,7 +19,7 @@ enum wait_exit {
         EXIT_OUTSIDE_CLUSTER,
         /* Its restart is the cure. */
         EXIT_ISOLATED,
-        EXIT_NOT_SERVING,
+        EXIT_NOT_SERVING, /* only in the reports of earlier releases */
         EXIT_CYCLE,
         EXIT_EXPIRED,
         /* The stop is safe, and lacks only the drain slot. */

@@ -48,6 +48,7 @@ cli_lib = static_library('cli', files(
         'kafka/partition_choice.c',
         'kafka/placement.c',
         'kafka/setting_list.c',
+        'kafka/successors.c',
         'kafka/zk_cluster.c',
         'protect/cmd_doctor.c',
         'protect/cmd_protect.c',

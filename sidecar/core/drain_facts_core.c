@@ -47,8 +47,10 @@ enum stop_gap drain_gap(enum drain_phase state, enum drain_why why, enum stop_ga
         case DRAIN_STALE:
         case DRAIN_UNKNOWN_BROKER:
         case DRAIN_BROKER_GONE:
-        case DRAIN_CLUSTER_STOP:
                 return GAP_NONE;
+        /* A shutdown gives up availability, but not records. */
+        case DRAIN_CLUSTER_STOP:
+                return ruled == GAP_RECORDS_AT_RISK ? ruled : GAP_NONE;
         /* A drain that has failed is never protected, whatever was ruled before. */
         case DRAIN_INCOMPLETE:
         case DRAIN_NO_CONTROLLER:

@@ -370,6 +370,9 @@ bool wait_refuses(const struct drain *d, struct ruling ruling)
         /* A stop that waits for its turn may well be safe by then. */
         if (stop_cause_is_slot(ruling.cause))
                 return false;
+        /* Followers that are in the ISR usually catch up within seconds. */
+        if (stop_cause_is_lag(ruling.cause))
+                return false;
         return d->params.unsafe == DRAIN_UNSAFE_REFUSE && !drain_blocks(d);
 }
 

@@ -271,7 +271,6 @@ static void note_drain_answer(struct drain_run *run, const struct drain_answer *
                 text_copy(run->request.drain_id, sizeof(run->request.drain_id), a->drain_id);
         run->status.controller = a->controller;
         run->status.slot = a->slot;
-        run->status.unreplicated = a->unreplicated;
         /* A new controller of 0.3 counts from zero, which must not erase what its predecessor forced. */
         if (a->forced.reported && a->forced.count >= run->status.forced.count)
                 run->status.forced = a->forced;
@@ -347,6 +346,7 @@ static void on_controller(const struct controller_result *res, void *userdata)
         run->has_cause = res->has_cause;
         note_host_ruling(run, res->ruling, &ev);
         run->status.queue = res->queue;
+        run->status.unreplicated = unreplicated_from_json(res->json);
         if (res->affected)
                 run->status.affected = *res->affected;
         if (res->error < 0) {

@@ -51,6 +51,13 @@ static json_t *count_to_json(int64_t n)
         return n == DRAIN_UNKNOWN ? json_null() : json_integer(n);
 }
 
+static int64_t records_at_risk(const struct drain_status *s)
+{
+        if (s->forced.reported)
+                return s->forced.records_at_risk;
+        return s->unreplicated.is_limit ? s->unreplicated.n : DRAIN_UNKNOWN;
+}
+
 static json_t *blocked_to_json(const struct drain_status *s)
 {
         json_t *list = json_array();
@@ -128,8 +135,7 @@ static int fill_json(const struct drain_status *s, json_t *o)
         bad |= set(o, "blocked_seconds", json_real((double)s->blocked_ms / 1000.0));
         bad |= set(o, "unprotected", unprotected ? json_string(unprotected) : json_null());
         bad |= set(o, "forced_moves", s->forced.reported ? json_integer(s->forced.count) : json_null());
-        bad |= set(o, "records_at_risk",
-                   s->forced.reported ? count_to_json(s->forced.records_at_risk) : json_null());
+        bad |= set(o, "records_at_risk", count_to_json(records_at_risk(s)));
         bad |= set(o, "unreplicated_records",
                    s->unreplicated.known ? json_integer(s->unreplicated.n) : json_null());
         bad |= set(o, "wait_exit", s->exit != EXIT_NONE ? json_string(exit_name(s->exit)) : json_null());
@@ -425,10 +431,10 @@ static void add_records_at_risk(struct line *l, const struct drain_status *s)
                 add(l, "; records at risk: ");
         else
                 return;
-        if (s->forced.records_at_risk == DRAIN_UNKNOWN)
+        if (records_at_risk(s) == DRAIN_UNKNOWN)
                 add(l, "unknown");
         else
-                add(l, "%" PRId64, s->forced.records_at_risk);
+                add(l, "%" PRId64, records_at_risk(s));
 }
 
 static void add_verdict(struct line *l, const struct drain_status *s)

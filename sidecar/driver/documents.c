@@ -426,7 +426,9 @@ struct record_count unreplicated_from_json(const json_t *o)
 {
         int64_t n = json_get_int(o, "unreplicated_records", -1);
 
-        return (struct record_count){.known = n >= 0, .n = MAX(n, INT64_C(0))};
+        return (struct record_count){.known = n >= 0,
+                                     .is_limit = n >= 0 && json_get_int(o, "records_at_risk", -1) == n,
+                                     .n = MAX(n, INT64_C(0))};
 }
 
 static void read_drain_answer(struct reader *r, const json_t *o, struct drain_answer *a)
@@ -458,7 +460,6 @@ static void read_drain_answer(struct reader *r, const json_t *o, struct drain_an
                 read_led(r, member(r, o, "rf1", JSON_ARRAY), a);
         a->only_single = a->remaining == 0 && a->n_blocked > 0;
         a->zookeeper_down = blames_zookeeper(o);
-        a->unreplicated = unreplicated_from_json(o);
         a->slot = read_slot(json_object_get(o, "slot"));
         a->affected = read_affected(r, o);
         a->queue = queue_from_json(json_object_get(o, "queue"));

@@ -159,6 +159,7 @@ struct forced_moves {
 
 struct record_count {
         bool known;
+        bool is_limit; /* the stop has its verdict, and loses no more than these */
         int64_t n;
 };
 
@@ -179,7 +180,6 @@ struct drain_answer {
         const struct blocked_partition *blocked;
         const struct affected_topics *affected; /* NULL if not reported */
         struct forced_moves forced;
-        struct record_count unreplicated; /* Kafka only */
 };
 
 struct broker_answer {

@@ -47,9 +47,11 @@ struct exit_observation pod_exit_without_controller(const struct mapping *m, con
         if (m->result == MAPPING_ONLINE && m->member->unresponsive)
                 return (struct exit_observation){.exit = EXIT_HUNG,
                                                  .has_witness = would_complete_quorum(m->node, c, layout)};
-        /* By that broker's report, it is a fenced broker, or a controller without a quorum. */
+        /* That broker's report shows that a broker is fenced. It says nothing about a dedicated controller,
+         * because brokers that cannot reach a working quorum report the same. */
         if (m->result == MAPPING_OFFLINE || m->result == MAPPING_STRANGER)
-                return (struct exit_observation){.exit = EXIT_OUTSIDE_CLUSTER, .has_witness = true};
+                return (struct exit_observation){.exit = EXIT_OUTSIDE_CLUSTER,
+                                                 .has_witness = m->result == MAPPING_OFFLINE};
         /* A broker that responds still serves the partitions that it leads, and a pod without an ID may be
          * such a broker. */
         return (struct exit_observation){0};

@@ -110,26 +110,16 @@ class Exits(StockKafkaCase):
 
         c.wait_for("the leader is alone", is_alone, interval=1)
 
-    def test_a_leader_that_serves_no_follower_waits_if_an_eligible_replica_would_drop_its_records(self):
+    def test_a_leader_that_serves_no_follower_waits_for_force(self):
         self.strand_leader()
         stop = self.begin_stop(1)
-        self.wait_status(1, "ruling_cause", "last_replica")
+        self.wait_status(1, "message", "no longer serves them, use stepdown drain --force")
         self.assert_keeps_waiting(stop)
         self.cluster[1].stepdown("drain", "--force", "--reason", "the records may be lost")
         self.assertTrue(result_of(stop)["unprotected"])
         self.cluster[1].stop()
         c.wait_for("writes work again", lambda: len(metadata(self.cluster[2])["orders", 0]["isr"]) == 2)
         self.cluster[1].start()
-
-    def test_the_only_copy_of_records_may_restart_but_not_stop(self):
-        self.strand_leader()
-        # A change of min.insync.replicas makes Kafka forget the eligible replicas.
-        self.configure("orders", "--add-config", "min.insync.replicas=3")
-        self.configure("orders", "--add-config", "min.insync.replicas=2")
-        stop = self.begin_stop(1, restart=False)
-        c.wait_for("the records are named", lambda: self.cluster[1].status()["ruling_cause"] == "last_replica", 120)
-        self.assert_keeps_waiting(stop)
-        self.assert_exit(self.begin_stop(1), "not_serving")
 
     def test_a_broker_whose_peers_only_time_out_is_not_isolated(self):
         for node in self.cluster.brokers[1:]:

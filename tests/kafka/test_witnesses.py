@@ -140,7 +140,7 @@ class OneController(WitnessCase):
         c.wait_for("it is reordered", lambda: metadata(self.cluster[2])["__stepdown", 0]["replicas"] == [2, 3, 1])
         self.cluster.rebalance()
 
-    def test_a_stop_waits_for_the_records_that_the_leader_had_at_its_turn(self):
+    def test_a_stop_waits_for_the_records_that_only_the_leader_has(self):
         self.keep_slot_off_broker_1()
         self.addCleanup(self.cluster.proxy.set, PASS)
         self.cluster.proxy.cut()
@@ -154,7 +154,7 @@ class OneController(WitnessCase):
             lambda: (s := self.cluster[1].status())["unreplicated_records"] == 107 and s,
             interval=0.5,
         )
-        self.assertIn("have yet to copy 100 records", status["message"])
+        self.assertIn("have yet to copy 107 records", status["message"])
         self.assertIsNone(stop.poll())
         self.cluster.proxy.set(PASS)
         record = result_of(stop)
@@ -164,7 +164,7 @@ class OneController(WitnessCase):
             "another broker leads", lambda: (i := metadata(self.cluster[2])["orders", 0]["leader"]) > 1 and i
         )
         with Link(self.cluster[leader]) as link:
-            c.wait_for("it has the records", lambda: link.offset("orders", -1)[2] >= 100)
+            c.wait_for("it has the records", lambda: link.offset("orders", -1)[2] >= 107)
 
     def test_a_new_process_uses_the_brokers_that_the_cluster_has_named(self):
         controller = self.cluster[11]

@@ -57,7 +57,7 @@ BUILD_TYPES = {
     "minsize": "--buildtype=minsize", "O0": "-Doptimization=0", "ndebug": "-Db_ndebug=true",
     "no-zookeeper": "-Dzookeeper=disabled",
 }
-KAFKA_IN_CI = ("test_contract", "test_large_cluster", "test_restart")
+KAFKA_IN_CI = ("test_contract", "test_large_cluster", "test_log_ends", "test_restart")
 COMPARISONS = ("test_comparison", "test_comparison_tables")
 OTHER_SYSTEMS = ("test_ansible", "test_arm64", "test_debian_13", "test_portable", "test_portable_logins",
                  "test_release", "test_newcomer", "test_sources")

@@ -26,8 +26,7 @@ void fake_init(struct fake_kafka *k, enum fake_layout layout)
         arena_done(&log_memory);
         k->slot.demoted.changed_ms = k->slot.demoted.n_originals = k->slot.demoted.brokers.n = 0;
         k->layout = layout;
-        k->election_error = k->compare_error = STEP_NOT_DONE;
-        k->records_owed = 0;
+        k->election_error = STEP_NOT_DONE;
         k->n_nodes = layout == FAKE_SEPARATE ? 6 : brokers;
         k->now = (struct fake_state){.n_partitions = 3};
         for (int32_t id = 1; id <= k->n_nodes; id++)
@@ -489,8 +488,10 @@ enum step_outcome fake_perform(struct fake_kafka *k, struct fake_client *c, enum
                 confirm(k, c);
                 return STEP_OK;
         case STEP_COMPARE:
-                c->step.records_owed = k->records_owed;
-                return k->compare_error ?: STEP_OK;
+                if (followers_of_stop(&c->view, c->step.broker, &c->arena, &c->step.behind) < 0)
+                        return STEP_FAILED;
+                measure(k, &c->step.behind);
+                return STEP_OK;
         case STEP_PROBE:
                 c->step.led = fake_leaders(k, c->step.broker);
                 c->step.successors_serve = true;

@@ -44,8 +44,6 @@ struct fake_kafka {
         bool settings_unknown;            /* STEP_ASSESS fails */
         bool quorum_without_times;        /* as before Kafka 3.3 */
         enum step_outcome election_error; /* of STEP_ELECT; STEP_NOT_DONE: none */
-        int64_t records_owed;             /* what STEP_COMPARE finds */
-        enum step_outcome compare_error;  /* STEP_NOT_DONE: none */
         struct slot_state slot;
         int64_t slot_end;
         struct fake_order saved[FAKE_ORDERS];

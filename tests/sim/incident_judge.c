@@ -118,20 +118,6 @@ static bool waiting_would_help(int32_t id)
         return helps;
 }
 
-/* Whether every follower of a partition that @id leads is stuck there. */
-static bool looks_wedged(int32_t id)
-{
-        for_each_data_partition (p) {
-                int32_t stuck = 0;
-
-                for (int32_t r = 0; r < p->n_replicas; r++)
-                        stuck += world.hosts[p->order[r]].stuck >> (p - cluster.now.partitions) & 1;
-                if (p->leader == id && stuck > 0 && stuck == p->n_replicas - 1)
-                        return true;
-        }
-        return false;
-}
-
 static void check_turn(int32_t id)
 {
         for_each_node (other) {
@@ -191,8 +177,7 @@ void judge_stop(int32_t id, const struct departure *d)
                         expect(id, false, "a stop does not wait for a second replica");
         if (incident.fault == FAULT_RETIRED && cluster.may_reassign)
                 expect(id, is_protected, "the slot stays on retired brokers");
-        /* Exception: Kafka reports such followers exactly as it reports a leader that serves none of them. */
-        if (!is_harmless(id) && !serves_nobody && !(d->exit == EXIT_NOT_SERVING && looks_wedged(id)))
+        if (!is_harmless(id) && !serves_nobody)
                 expect(id, !waiting_would_help(id), "waiting would have avoided an outage");
         /* Exception: while no broker accepts a connection, nobody can read the topics' settings. */
         for_each_data_partition (p)
@@ -285,6 +270,10 @@ static bool is_for_a_person(int32_t id)
                 bool is_needed = breaks_partition(p, id) || is_only_copy(p, id);
 
                 if (risks_records(p, id) || (is_needed && (!harms_clients(id) || awaits_sick_replica(p, id))))
+                        return true;
+                /* Exception: Kafka reports a leader that serves no follower exactly as it reports slow
+                 * followers. */
+                if (is_needed && p->leader == id && world.hosts[id].wedged)
                         return true;
                 if (p->n_replicas == 1 && p->order[0] == id && incident.single == SINGLE_WAIT)
                         return true;

@@ -87,11 +87,13 @@ static void strand_leader(int32_t id)
 static void damage_replicas(int32_t id)
 {
         fake_for_each_partition (p, &cluster.now) {
-                if (incident_below(2) == 0 || (incident.fault == FAULT_STUCK_FOLLOWERS && p->leader == id) ||
+                if (incident_below(2) == 0 || (incident.fault != FAULT_LOST_DISKS && p->leader == id) ||
                     !drop_from_isr(p, id))
                         continue;
                 if (incident.fault == FAULT_STUCK_FOLLOWERS) {
                         world.hosts[id].stuck |= (uint8_t)(1 << (p - cluster.now.partitions));
+                } else if (incident.fault == FAULT_SLOW_FOLLOWERS) {
+                        world.hosts[id].sync_ms = world.now_ms + (100 + incident_below(100)) * SECOND;
                 } else {
                         p->lost |= (uint8_t)(1 << id);
                         p->eligible &= (uint8_t)~p->lost;
@@ -133,8 +135,12 @@ static unsigned plan_fault(void)
                 strand_leader(first);
                 return 1U << first;
         case FAULT_SLOW_FOLLOWERS:
-                strand_leader(first);
-                return 1U << first;
+                if (incident_below(2) == 0) {
+                        strand_leader(first);
+                        return 1U << first;
+                }
+                /* Two brokers that are both behind look like a cycle. */
+                __attribute__((fallthrough));
         case FAULT_LOST_DISKS:
         case FAULT_STUCK_FOLLOWERS:
                 damage_replicas(first);

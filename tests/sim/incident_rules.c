@@ -16,11 +16,8 @@ enum kind {
         RESTART,
         SWITCH,
         PROGRESS,
-        SOLE_LEADER,
         CYCLE,
         CLOCK,
-        SUCCESSORS,
-        SAME_DISK,
         REPAIR,
         LOOK,
         NEW_JOB
@@ -33,7 +30,6 @@ static const struct rule {
 } rules[] = {
         {"the exit hung", EXIT, EXIT_HUNG},
         {"the exit isolated", EXIT, EXIT_ISOLATED},
-        {"the exit not_serving", EXIT, EXIT_NOT_SERVING},
         {"the exit cycle", EXIT, EXIT_CYCLE},
         {"the exit expired", EXIT, EXIT_EXPIRED},
         {"the exit slotless_turn", EXIT, EXIT_SLOTLESS_TURN},
@@ -47,11 +43,8 @@ static const struct rule {
         {"wait.exits", SWITCH, 0},
         {"progress as a veto of a ruling's exits", PROGRESS, 0},
         {"the cause slotless_peer", CAUSE, CAUSE_SLOTLESS_PEER},
-        {"the evidence for not_serving", SOLE_LEADER, 0},
         {"the evidence for a cycle", CYCLE, 0},
         {"turns by the clock", CLOCK, 0},
-        {"eligible leader replicas", SUCCESSORS, 0},
-        {"the restart on the same disk", SAME_DISK, 0},
         {"the repair of the slot's topic", REPAIR, 0},
         {"waiting for a second replica without the slot", LOOK, 0},
         {"following the service's job", NEW_JOB, 0},
@@ -71,11 +64,8 @@ WRAP(stop_ruling);
 WRAP(exit_note);
 WRAP(exit_judge);
 WRAP(wait_looks_first);
-WRAP(stall_is_not_serving);
 WRAP(stall_is_cycle);
 WRAP(stall_has_turn);
-WRAP(stall_is_only_copy);
-WRAP(stall_risks_records);
 WRAP(step_repair_slot);
 WRAP(stop_request_merge);
 
@@ -119,11 +109,6 @@ bool __wrap_wait_looks_first(const struct drain *d)
         return removed.kind != LOOK && __real_wait_looks_first(d);
 }
 
-bool __wrap_stall_is_not_serving(const struct kafka_view *v, int32_t id)
-{
-        return removed.kind == SOLE_LEADER || __real_stall_is_not_serving(v, id);
-}
-
 bool __wrap_stall_is_cycle(struct kafka_view *v, int32_t id, const int32_t *waiting, int32_t n_waiting)
 {
         return removed.kind == CYCLE || __real_stall_is_cycle(v, id, waiting, n_waiting);
@@ -132,17 +117,6 @@ bool __wrap_stall_is_cycle(struct kafka_view *v, int32_t id, const int32_t *wait
 bool __wrap_stall_has_turn(const struct kafka_view *v, int32_t id, int64_t time_ms)
 {
         return removed.kind == CLOCK || __real_stall_has_turn(v, id, time_ms);
-}
-
-/* Only the search for eligible replicas calls it from another file. */
-bool __wrap_stall_is_only_copy(const struct kafka_view *v, const struct kafka_partition *p, int32_t id)
-{
-        return removed.kind != SUCCESSORS && __real_stall_is_only_copy(v, p, id);
-}
-
-bool __wrap_stall_risks_records(const struct kafka_view *v, int32_t id, bool keeps_disk)
-{
-        return __real_stall_risks_records(v, id, keeps_disk && removed.kind != SAME_DISK);
 }
 
 int __wrap_step_repair_slot(struct step *s)

@@ -49,9 +49,8 @@ test('sim/stops', exe, suite: 'sim', protocol: 'exitcode', timeout: 1200,
     args: sanitized ? ['no_schedule*'] : [], env: sanitized ? ['STEPDOWN_SIM_RUNS=2000'] : [])
 
 wrapped = []
-foreach name : ['stop_ruling', 'exit_note', 'exit_judge', 'wait_looks_first', 'stall_is_not_serving',
-                'stall_is_cycle', 'stall_has_turn', 'stall_is_only_copy', 'stall_risks_records',
-                'step_repair_slot', 'stop_request_merge']
+foreach name : ['stop_ruling', 'exit_note', 'exit_judge', 'wait_looks_first',
+                'stall_is_cycle', 'stall_has_turn', 'step_repair_slot', 'stop_request_merge']
         wrapped += '-Wl,--wrap=' + name
 endforeach
 exe = executable('test_sim_incidents',

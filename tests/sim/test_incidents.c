@@ -10,7 +10,6 @@
 static const char *const tally_names[N_TALLIES] = {
         [EXIT_HUNG] = "stops of hung nodes",
         [EXIT_ISOLATED] = "stops of isolated brokers",
-        [EXIT_NOT_SERVING] = "stops of leaders that did not serve",
         [EXIT_CYCLE] = "stops that broke a cycle",
         [EXIT_EXPIRED] = "stops with a renewed certificate",
         [EXIT_SLOTLESS_TURN] = "turns by the clock",

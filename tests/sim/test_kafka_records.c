@@ -14,7 +14,8 @@ static int set_up(void **state)
 {
         (void)state;
         fake_init(&kafka, FAKE_COMBINED);
-        kafka.records_owed = 5;
+        kafka.now.nodes[2].lacks = 5;
+        kafka.now.partitions[2].min_isr = 1; /* only the partition that node 1 leads needs node 2 */
         for (int32_t id = 1; id <= FAKE_NODES; id++) {
                 fake_client_init(&clients[id], id);
                 clients[id].ask = (struct stop_request){.drain_id = "d", .before_stop = true};
@@ -37,47 +38,114 @@ static void assert_reply(struct step_reply reply, enum step_state state, enum st
         assert_int_equal(reply.ruling.gap, gap);
 }
 
-static void the_stop_keeps_the_slot_until_the_followers_have_its_records(void **state)
+static void assert_waits(struct step_reply reply, enum stop_cause cause)
+{
+        assert_int_equal(reply.kind, REPLY_WAIT);
+        assert_int_equal(reply.ruling.cause, cause);
+}
+
+static void a_backlog_keeps_the_stop_waiting_without_the_slot(void **state)
 {
         (void)state;
         for (int i = 0; i < 3; i++) {
-                assert_reply(stop(1), STATE_DRAINING, GAP_RECORDS_AT_RISK);
-                kafka.now_ms += FAKE_LEASE_MS / 2;
-                assert_int_equal(stop(2).ruling.cause, CAUSE_SLOT_HELD);
+                assert_waits(stop(1), CAUSE_UNREPLICATED);
+                assert_null(slot_holder(&kafka.slot));
+                kafka.now_ms += FAKE_LEASE_MS;
         }
-        kafka.records_owed = 0;
+        kafka.now.nodes[2].lacks = 0;
         assert_reply(stop(1), STATE_CLEARED, GAP_NONE);
 }
 
-static void a_drain_moves_no_leader_before_that(void **state)
+static void a_stuck_follower_is_no_spare_but_may_restart(void **state)
+{
+        (void)state;
+        kafka.now.partitions[2].leader = 1;
+        assert_waits(stop(3), CAUSE_SPARE_BEHIND);
+        assert_reply(stop(2), STATE_CLEARED, GAP_NONE);
+}
+
+static void a_stuck_follower_that_no_partition_needs_delays_no_other_follower(void **state)
+{
+        (void)state;
+        kafka.now.partitions[2].leader = 1;
+        kafka.now.partitions[0].min_isr = 1;
+        assert_reply(stop(3), STATE_CLEARED, GAP_NONE);
+}
+
+static void a_holder_whose_stop_becomes_unsafe_releases_the_slot_unless_it_has_a_verdict(void **state)
+{
+        for (int i = 0; i < 4; i++) {
+                bool has_verdict = i & 1, is_evicted = i & 2;
+
+                (void)set_up(state);
+                kafka.now.nodes[2].lacks = 0;
+                assert_reply(stop(1), STATE_CLEARED, GAP_NONE);
+                if (!has_verdict)
+                        slot_holder(&kafka.slot)->ready_ms = 0;
+                kafka.now.nodes[2].lacks = 5;
+                if (is_evicted)
+                        fake_leave_isr(&kafka.now.partitions[0], 2);
+                assert_waits(stop(1), is_evicted ? CAUSE_REPLICAS : CAUSE_UNREPLICATED);
+                assert_int_equal(stop(2).kind, has_verdict ? REPLY_WAIT : REPLY_STATE);
+        }
+}
+
+static void a_drain_moves_no_leader_before_the_records(void **state)
 {
         (void)state;
         clients[1].ask.before_stop = false;
-        assert_reply(stop(1), STATE_DRAINING, GAP_RECORDS_AT_RISK);
+        assert_waits(stop(1), CAUSE_UNREPLICATED);
         assert_int_equal(fake_leaders(&kafka, 1), 1);
-        kafka.records_owed = 0;
+        kafka.now.nodes[2].lacks = 0;
         (void)stop(1);
         assert_int_equal(fake_leaders(&kafka, 1), 0);
 }
 
-static void a_forced_or_hurried_stop_reports_the_records(void **state)
+static void a_demotion_neither_elects_nor_prefers_a_replica_that_is_behind(void **state)
 {
-        for (int hurried = 0; hurried <= 1; hurried++) {
+        (void)state;
+        clients[1].request =
+                (struct driver_request){.op = DRIVER_DEMOTE, .broker = 1, .ask = &clients[1].ask};
+        assert_true(fake_serve(&kafka, &clients[1]).pending);
+        assert_int_equal(kafka.now.partitions[0].order[0], 1);
+        assert_int_equal(fake_leaders(&kafka, 1), 1);
+        kafka.now.nodes[2].lacks = 0;
+        (void)fake_serve(&kafka, &clients[1]);
+        assert_int_equal(fake_leaders(&kafka, 1), 0);
+}
+
+static void a_forced_or_hurried_stop_counts_the_records_and_elects_no_replica(void **state)
+{
+        for (int i = 0; i < 4; i++) {
                 (void)set_up(state);
+                kafka.now.partitions[1].min_isr = 1;
+                kafka.now.nodes[3].lacks = 7;
                 clients[1].ask.force = true;
-                clients[1].ask.hurried = hurried;
+                clients[1].ask.hurried = i & 1;
+                clients[1].memory.drain_on_stop = i & 2;
                 assert_reply(stop(1), STATE_CLEARED, GAP_RECORDS_AT_RISK);
+                assert_int_equal(step_shortfall(&clients[1].step).records, 7);
+                assert_int_equal(fake_leaders(&kafka, 1), 1);
         }
+}
+
+static void a_stop_in_a_cluster_shutdown_reports_the_records(void **state)
+{
+        (void)state;
+        clients[1].ask.cluster_stop = clients[1].ask.force = true;
+        assert_reply(stop(1), STATE_CLUSTER_STOP, GAP_RECORDS_AT_RISK);
+        kafka.now.nodes[2].lacks = 0;
+        assert_reply(stop(1), STATE_CLUSTER_STOP, GAP_NONE);
 }
 
 static void unknown_log_ends_are_not_taken_for_copied_records(void **state)
 {
         (void)state;
-        kafka.records_owed = 0;
-        kafka.compare_error = STEP_FAILED;
-        assert_int_equal(stop(1).kind, REPLY_ERROR);
+        kafka.now.nodes[2].lacks = LAG_UNKNOWN;
+        assert_waits(stop(1), CAUSE_UNREPLICATED);
         clients[1].ask.force = true;
         assert_reply(stop(1), STATE_CLEARED, GAP_RECORDS_AT_RISK);
+        assert_int_equal(step_shortfall(&clients[1].step).records, LAG_UNKNOWN);
 }
 
 static void a_silent_leader_stops_with_its_records_at_risk(void **state)
@@ -91,15 +159,45 @@ static void a_silent_leader_stops_with_its_records_at_risk(void **state)
         assert_reply(stop(1), STATE_CLEARED, GAP_RECORDS_AT_RISK);
 }
 
+static void the_last_in_sync_replica_breaks_a_cycle_only_if_kafka_awaits_its_disk(void **state)
+{
+        for (int i = 0; i < 4; i++) {
+                bool keeps_disk = i & 1, has_eligible = i & 2;
+
+                (void)set_up(state);
+                kafka.now.nodes[2].lacks = 0;
+                for (int32_t peer = 2; peer <= 3; peer++) {
+                        fake_leave_isr(&kafka.now.partitions[0], peer);
+                        kafka.now.partitions[0].lost |= (uint8_t)(1 << peer);
+                }
+                fake_leave_isr(&kafka.now.partitions[1], 1);
+                kafka.now.partitions[1].lost = 1 << 1;
+                kafka.now.partitions[0].eligible = has_eligible ? 1 << 2 : 0;
+                clients[1].ask.intent = STOP_INTENT_RESTART;
+                clients[1].ask.is_stalled = true;
+                clients[1].ask.keeps_disk = keeps_disk;
+                assert_waits(stop(1), CAUSE_REPLICAS);
+                kafka.now_ms += clients[1].memory.budgets.silent_ms;
+                assert_int_equal(stop(1).ruling.cause,
+                                 keeps_disk && !has_eligible ? CAUSE_CYCLE : CAUSE_LAST_REPLICA);
+        }
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                TEST(the_stop_keeps_the_slot_until_the_followers_have_its_records),
-                TEST(a_drain_moves_no_leader_before_that),
-                TEST(a_forced_or_hurried_stop_reports_the_records),
+                TEST(a_backlog_keeps_the_stop_waiting_without_the_slot),
+                TEST(a_stuck_follower_is_no_spare_but_may_restart),
+                TEST(a_stuck_follower_that_no_partition_needs_delays_no_other_follower),
+                TEST(a_holder_whose_stop_becomes_unsafe_releases_the_slot_unless_it_has_a_verdict),
+                TEST(a_drain_moves_no_leader_before_the_records),
+                TEST(a_demotion_neither_elects_nor_prefers_a_replica_that_is_behind),
+                TEST(a_forced_or_hurried_stop_counts_the_records_and_elects_no_replica),
+                TEST(a_stop_in_a_cluster_shutdown_reports_the_records),
                 TEST(unknown_log_ends_are_not_taken_for_copied_records),
+                TEST(the_last_in_sync_replica_breaks_a_cycle_only_if_kafka_awaits_its_disk),
                 TEST(a_silent_leader_stops_with_its_records_at_risk),
         };
 

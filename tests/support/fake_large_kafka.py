@@ -18,12 +18,13 @@ import kafka_wire as wire
 
 VERSIONS = {"Produce": 9, "Fetch": 11, "ListOffsets": 7, "Metadata": 12, "ApiVersions": 3, "CreateTopics": 7,
             "DeleteRecords": 2, "DescribeConfigs": 4, "DescribeLogDirs": 4, "ElectLeaders": 2,
-            "ListPartitionReassignments": 0, "DescribeQuorum": 1}
+            "AlterPartitionReassignments": 0, "ListPartitionReassignments": 0, "DescribeQuorum": 1}
 CONTROLLERS = (1001, 1002, 1003)
 SLOT = "__stepdown"
 UNKNOWN_TOPIC, NOT_ENOUGH_REPLICAS, TOPIC_EXISTS = 3, 19, 36
 TOPIC_SETTING, BROKER_DEFAULT = 1, 5
 LOG_APPEND_TIME = 0x08
+ANY_REPLICA = -2
 
 
 def now_ms():
@@ -49,6 +50,7 @@ class FakeLargeKafka:
         self.logs = collections.defaultdict(dict)  # broker -> topic -> its part of a DescribeLogDirs response
         self.lagging, self.hung_disks, self.rejects_writes = set(), set(), False
         self.exited, self.exits_at_download = set(), False
+        self.log_ends = {}  # by broker, of all its replicas: a function that returns the offset, or -1 for none
         self.requests, self.downloads, self.largest_batch = collections.Counter(), 0, 0
         for topic in range(topics):
             serials = range(topic * partitions_per_topic, (topic + 1) * partitions_per_topic)
@@ -122,7 +124,7 @@ class FakeLargeKafka:
         frame.string()
         frame.flexible = flexible = kafka_schema.includes(schema["flexibleVersions"], version)
         frame.tags()
-        request = kafka_schema.decode(schema, "request", frame, version)
+        request = frame if name == "ListOffsets" else kafka_schema.decode(schema, "request", frame, version)
         self.requests[name] += 1
         if self.exits_at_download and name == "Metadata" and request["Topics"] is None:
             self.exited, self.exits_at_download = {broker}, False
@@ -178,11 +180,22 @@ class FakeLargeKafka:
             self.add_topic(topic["Name"], [(1, 2, 3)], {entry["Name"]: entry["Value"] for entry in topic["Configs"]})
         return {"Topics": [{"Name": topic["Name"], "ErrorCode": TOPIC_EXISTS if exists else 0}]}
 
-    def on_listoffsets(self, _broker, request):
-        for topic in request["Topics"]:
-            for partition in topic["Partitions"]:
-                partition["Offset"] = len(self.records) if (topic["Name"], partition["Timestamp"]) == (SLOT, -1) else 0
-        return request
+    def on_listoffsets(self, broker, frame):
+        """Version 7 without the schema, which is too slow for thousands of partitions."""
+        replica, _isolation = frame.i32(), frame.i8()
+        end = self.log_ends[broker]() if broker in self.log_ends and replica == ANY_REPLICA else 0
+
+        def partition(latest):
+            index, _epoch, timestamp = struct.unpack(">iiqx", frame.take(17))
+            return struct.pack(">ihqqix", index, 0, -1, latest if timestamp == -1 else 0, -1)
+
+        def topic():
+            name = frame.string()
+            partitions = frame.array(lambda: partition(len(self.records) if name == SLOT else end))
+            frame.tags()
+            return wire.string(name, True) + compact(partitions) + wire.TAGS
+
+        return wire.i32(0) + compact(frame.array(topic)) + wire.TAGS
 
     def on_fetch(self, _broker, request):
         records = b"".join(self.records[request["Topics"][0]["Partitions"][0]["FetchOffset"]:])

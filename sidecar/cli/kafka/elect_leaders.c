@@ -2,8 +2,10 @@
 #include "cli/kafka/elect_leaders.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "cli/kafka/partition_choice.h"
+#include "cli/kafka/successors.h"
 #include "wire/error.h"
 
 #define MAX_VERSION 2
@@ -89,13 +91,32 @@ static void drop_unneeded(struct elect_leaders_response_replica_election_result 
         t->partition_result.n = kept;
 }
 
-/* Joins the responses. An election can be repeated, so a batch that fails as a whole fails the call. */
+/* The result for a partition that no request has named. */
+static int report_behind(struct arena *a, const struct znode_partition *p,
+                         struct elect_leaders_response_replica_election_result *ret)
+{
+        struct elect_leaders_response_partition_result *result = arena_alloc(a, 1, sizeof(*result));
+        const char *topic = arena_strndup(a, p->topic, strlen(p->topic));
+
+        if (!result || !topic)
+                return -ENOMEM;
+        *result = (struct elect_leaders_response_partition_result){
+                .partition_id = p->partition,
+                .error_code = KAFKA_PREFERRED_LEADER_NOT_AVAILABLE,
+                .error_message = wire_str(SUCCESSOR_BEHIND)};
+        *ret = (struct elect_leaders_response_replica_election_result){wire_str(topic), {result, 1}};
+        return 0;
+}
+
+/* Joins the responses. An election can be repeated, so a batch that fails as a whole fails the call. @guard:
+ * of successors_metadata(), or NULL. */
 static int elect_in_batches(struct cluster *c, enum elect_type type, const struct znode_partition_list *l,
-                            bool is_all, const struct elect_leaders_response **ret)
+                            bool is_all, const struct metadata_response *guard,
+                            const struct elect_leaders_response **ret)
 {
         struct elect_leaders_response *joined = arena_alloc(&c->arena, 1, sizeof(*joined));
         struct elect_leaders_response_replica_election_result *topics =
-                arena_alloc(&c->arena, l->n, sizeof(*topics));
+                arena_alloc(&c->arena, l->n + 1, sizeof(*topics));
         int16_t error = KAFKA_NONE;
         size_t n = 0;
 
@@ -103,9 +124,14 @@ static int elect_in_batches(struct cluster *c, enum elect_type type, const struc
                 return -ENOMEM;
         for (size_t at = 0; at < l->n && error == KAFKA_NONE; at += PARTITIONS_PER_REQUEST) {
                 const struct znode_partition_list batch = partitions_batch(l, at);
-                const struct elect_leaders_response *res;
-                int r = elect_batch(c, type, &batch, &res);
+                const struct elect_leaders_response *res = &(struct elect_leaders_response){0};
+                struct successors s = {.ready = batch};
+                int r = guard ? successors_split(c, guard, CHANGE_TO_PREFERRED, &batch, &s) : 0;
 
+                if (r == 0 && s.ready.n > 0)
+                        r = elect_batch(c, type, &s.ready, &res);
+                for (size_t i = 0; r == 0 && i < s.behind.n && n < l->n; i++)
+                        r = report_behind(&c->arena, &s.behind.items[i], &topics[n++]);
                 if (r != 0)
                         return r;
                 error = res->error_code;
@@ -124,11 +150,16 @@ int elect_leaders(struct cluster *c, enum elect_type type, const struct znode_pa
                   const struct elect_leaders_response **ret)
 {
         cleanup_with(znode_partitions_done) struct znode_partition_list all = {0};
-        struct metadata_response *m;
-        int r;
+        struct metadata_response *m = NULL;
+        /* An unclean election replaces no leader, and its user has accepted the loss. */
+        int r = type == ELECT_PREFERRED ? successors_metadata(c, &m) : 0;
 
-        if (partitions && partitions->n > PARTITIONS_PER_REQUEST)
-                return elect_in_batches(c, type, partitions, false, ret);
+        if (r == 0 && m && !partitions)
+                r = partitions_choose(m, NULL, -1, &all);
+        if (r != 0)
+                return r;
+        if (m || (partitions && partitions->n > PARTITIONS_PER_REQUEST))
+                return elect_in_batches(c, type, partitions ?: &all, !partitions, m, ret);
         /* Only a request without a list reaches the topics that ACLs hide, so that is tried first. */
         r = elect_batch(c, type, partitions, ret);
         if (r != 0 || partitions || (*ret)->error_code != KAFKA_POLICY_VIOLATION)
@@ -136,5 +167,5 @@ int elect_leaders(struct cluster *c, enum elect_type type, const struct znode_pa
         r = cluster_metadata(c, NULL, &m);
         if (r == 0)
                 r = partitions_choose(m, NULL, -1, &all);
-        return r < 0 || all.n == 0 ? r : elect_in_batches(c, type, &all, true, ret);
+        return r < 0 || all.n == 0 ? r : elect_in_batches(c, type, &all, true, NULL, ret);
 }

@@ -33,9 +33,7 @@ void kafka_admin_done(struct kafka_admin *k)
         arena_done(&k->arena);
 }
 
-/* At the highest version up to c.max_version that both sides know, over a connection that stays open. */
-static int call(struct kafka_admin *k, const char *host, uint16_t port, int64_t timeout_ms,
-                struct kpool_call c)
+int kafka_admin_open_pool(struct kafka_admin *k)
 {
         static const atomic_bool never_cancelled;
         int r = k->loop ? 0 : loop_new("kafka-admin", &k->loop);
@@ -44,8 +42,17 @@ static int call(struct kafka_admin *k, const char *host, uint16_t port, int64_t 
                 return r;
         if (!k->pool)
                 k->pool = kpool_new(k->loop, CLIENT_ID, &never_cancelled);
-        if (!k->pool)
-                return -ENOMEM;
+        return k->pool ? 0 : -ENOMEM;
+}
+
+/* At the highest version up to c.max_version that both sides know, over a connection that stays open. */
+static int call(struct kafka_admin *k, const char *host, uint16_t port, int64_t timeout_ms,
+                struct kpool_call c)
+{
+        int r = kafka_admin_open_pool(k);
+
+        if (r < 0)
+                return r;
         c.host = host;
         c.port = port;
         kpool_run(k->pool, &c, 1, timeout_ms, &k->arena);

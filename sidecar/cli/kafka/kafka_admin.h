@@ -33,6 +33,9 @@ static inline void kafka_admin_donep(struct kafka_admin *k)
         kafka_admin_done(k);
 }
 
+/* Creates `pool` unless it exists. */
+int kafka_admin_open_pool(struct kafka_admin *k) must_check;
+
 /* Metadata of all topics (@topic NULL) or of one, from the first bootstrap broker that answers; never creates
  * a topic. Waits for brokers that have no metadata yet, up to the timeout. -errno with k->error set. */
 int kafka_admin_metadata(struct kafka_admin *k, const char *topic, struct metadata_response **ret) must_check;

@@ -44,7 +44,7 @@ static const struct cli_exit_row exits[] = {
         {CLI_FAILED, "too few brokers would remain, a reassignment was rejected, or the stop command failed"},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
-        {CLI_INCOMPLETE, "a partition needs an offline broker, or a stopped broker is still registered"},
+        {CLI_INCOMPLETE, "a needed replica is offline or behind, or a stopped broker is still registered"},
         {0, NULL},
 };
 

@@ -46,7 +46,7 @@ static const struct cli_exit_row exits[] = {
         {CLI_FAILED, "rejected, or failed for some partitions; the others were started"},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
-        {CLI_INCOMPLETE, "--verify: still in progress"},
+        {CLI_INCOMPLETE, "--verify: still in progress; otherwise, a new leader would lack records"},
         {0, NULL},
 };
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/kafka/partition_choice.h"
+#include "cli/kafka/successors.h"
 #include "wire/alter_partition_reassignments.h"
 #include "wire/error.h"
 #include "wire/list_partition_reassignments.h"
@@ -86,6 +87,33 @@ static int take_results(struct cluster *c, const struct znode_partition_list *l,
         return r;
 }
 
+/* A cancellation removes the replicas that are being added, and one of them may lead already. */
+static int require_original_replicas(struct cluster *c, const struct znode_partition_list *l)
+{
+        struct znode_partition_list back = {.items = arena_alloc(&c->arena, l->n + 1, sizeof(*back.items))};
+        struct reassign_moving *all = NULL;
+        size_t n = 0;
+        struct metadata_response *kafka = NULL;
+        int r = back.items ? successors_metadata(c, &kafka) : -ENOMEM;
+
+        if (r < 0 || !kafka)
+                return r;
+        r = reassign_kafka_moving(c, &all, &n);
+        for (size_t i = 0; r == 0 && i < l->n; i++) {
+                struct znode_partition p = {.topic = l->items[i].topic, .partition = l->items[i].partition};
+                const struct reassign_moving *m = reassign_moving_find(all, n, p.topic, p.partition);
+
+                if (!m)
+                        continue;
+                p.replicas = m->replicas;
+                for (size_t k = 0; k < m->n_replicas; k++)
+                        if (!ids_contain(m->adding, (int32_t)m->n_adding, m->replicas[k]))
+                                p.replicas[p.n_replicas++] = m->replicas[k];
+                back.items[back.n++] = p;
+        }
+        return r < 0 ? r : successors_require(c, CHANGE_TO_ASSIGNED, &back);
+}
+
 static int alter_batch(struct cluster *c, const struct znode_partition_list *l, bool cancel, bool keep_factor,
                        struct reassign_result *ret)
 {
@@ -104,6 +132,8 @@ static int alter_batch(struct cluster *c, const struct znode_partition_list *l, 
                 run = partitions_run(l, i);
                 r = fill_topic(&c->arena, &l->items[i], run, cancel, &req.topics.items[req.topics.n++]);
         }
+        if (r == 0)
+                r = cancel ? require_original_replicas(c, l) : successors_require(c, CHANGE_TO_ASSIGNED, l);
         if (r == 0)
                 r = kafka_admin_ask_controller(&c->kafka, api, ALTER_MAX_VERSION, &req, alter_moved,
                                                &response);

@@ -9,7 +9,8 @@ struct reassign_result {
 };
 
 /* Ask the controller to give each partition of @l, which is sorted, its replicas; @cancel: to stop giving it
- * new ones. @ret: a result for each. -EPROTO: the whole request was refused; c->error says why. */
+ * new ones. @ret: a result for each. -EPROTO: the whole request was refused; c->error says why.
+ * -EBUSY: see successors_require(). */
 int reassign_kafka_alter(struct cluster *c, const struct znode_partition_list *l, bool cancel,
                          struct reassign_result *ret) must_check;
 /* The same, but a controller that supports KIP-860 rejects a change of the replication factor. */

@@ -15,6 +15,7 @@
 #include "cli/reassign/reassign_plan.h"
 #include "cli/reassign/reassign_size.h"
 #include "cli/reassign/reassign_throttle.h"
+#include "cli/kafka/successors.h"
 #include "cli/kafka/zk_cluster.h"
 #include "wire/error.h"
 
@@ -121,6 +122,8 @@ static int report(const struct reassign *x, const struct reassign_result *result
 
 static int no_results(struct reassign *x, int r)
 {
+        if (r == -EBUSY)
+                return cli_fail(CLI_INCOMPLETE, "reassign", "%s", x->c->error);
         return r == -EPROTO ? refuse(x->c->error) : cluster_fail(x->c, r);
 }
 
@@ -272,6 +275,9 @@ static int execute_by_zookeeper(struct reassign *x)
         znode_partitions_done(&now);
         if (status != CLI_OK)
                 return status;
+        r = successors_require(x->c, CHANGE_TO_ASSIGNED, &x->list);
+        if (r < 0)
+                return no_results(x, r);
         r = zk_cluster_submit(x->c->zk, ZNODE_REASSIGN, &x->list, x->c->error);
         if (r != -EEXIST)
                 return r < 0 ? cluster_fail(x->c, r) : CLI_OK;

@@ -12,6 +12,7 @@
 #include "cli/common/json_out.h"
 #include "cli/kafka/partition_choice.h"
 #include "cli/common/verbs.h"
+#include "cli/kafka/successors.h"
 #include "cli/kafka/zk_cluster.h"
 #include "wire/error.h"
 
@@ -162,6 +163,11 @@ static int by_zookeeper(struct election *e)
 {
         int r;
 
+        r = successors_require(e->c, CHANGE_TO_PREFERRED, &e->list);
+        if (r == -EBUSY)
+                return cli_fail(CLI_INCOMPLETE, "preferred-election", "%s", e->c->error);
+        if (r < 0)
+                return cluster_fail(e->c, r);
         r = zk_cluster_submit(e->c->zk, ZNODE_PREFERRED_ELECTION, &e->list, e->c->error);
         if (r == -EEXIST) {
                 puts("Failed to start preferred replica election");

@@ -12,6 +12,7 @@
 #include "cli/kafka/cluster.h"
 #include "cli/common/json_out.h"
 #include "cli/common/verbs.h"
+#include "cli/kafka/successors.h"
 #include "cli/kafka/zk_cluster.h"
 #include "wire/controlled_shutdown.h"
 #include "wire/error.h"
@@ -130,6 +131,10 @@ static int attempt(struct cluster *c, const struct shutdown_options *o, struct o
         r = find_controller(c, host, &port);
         if (r == -EINVAL || r == -EPERM)
                 return ret->status = cluster_fail(c, r);
+        if (r == 0)
+                r = successors_require_of(c, o->broker);
+        if (r == -EBUSY)
+                return ret->status = cli_fail(CLI_INCOMPLETE, "shutdown-broker", "%s", c->error);
         if (r == 0) {
                 wire_init(api->request, &req);
                 req.broker_id = o->broker;
@@ -155,7 +160,7 @@ static void print_text(const struct outcome *out)
 
         if (out->status == CLI_OK)
                 puts("Shutdown status: complete");
-        if (out->status != CLI_INCOMPLETE)
+        if (out->status != CLI_INCOMPLETE || !res)
                 return;
         if (out->error != KAFKA_NONE) {
                 puts("Shutdown status: incomplete (it is not its turn)");

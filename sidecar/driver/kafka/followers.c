@@ -41,3 +41,11 @@ int kafka_find_lag(struct kafka *k, int32_t broker, struct lags *ret)
 
         return r < 0 ? r : measure(k, ret);
 }
+
+int kafka_compare_logs(struct kafka *k)
+{
+        struct step *s = &k->round->step;
+        int r = followers_of_stop(s->view, s->broker, &k->arena, &s->behind);
+
+        return r < 0 ? r : measure(k, &s->behind);
+}

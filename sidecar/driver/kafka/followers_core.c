@@ -82,3 +82,83 @@ int followers_on(const struct kafka_view *v, int32_t broker, struct arena *arena
                         add(ret, v, p, broker);
         return r;
 }
+
+/* The other nodes of a host have stops of their own, but the check of a rack speaks for all its brokers. */
+static bool loses_leader(const struct kafka_view *v, const struct kafka_partition *p, int32_t broker)
+{
+        return p->m->leader_id == broker ||
+               (!v->group_is_host && ids_contain(v->group, v->n_group, p->m->leader_id));
+}
+
+/* The stop of a silent broker may be its cure, and no wait would reveal its log ends. */
+static bool is_silent_leader(const struct kafka_view *v, const struct kafka_partition *p, int32_t broker)
+{
+        return p->m->leader_id == broker && p->m->n_replicas > 1 && !node_responds(view_node(v, broker));
+}
+
+int followers_of_stop(const struct kafka_view *v, int32_t broker, struct arena *arena, struct lags *ret)
+{
+        size_t capacity = 0;
+
+        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++)
+                capacity += view_affects(v, p, broker) ? p->m->n_isr : 0;
+        if (reserve(arena, capacity, ret) < 0)
+                return -ENOMEM;
+        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
+                if (!view_affects(v, p, broker) || !is_compared(v, p) || is_silent_leader(v, p, broker))
+                        continue;
+                /* Kafka may then elect an eligible leader replica. */
+                if (partition_depends_on(p, broker))
+                        add(ret, v, p, LAG_OUTSIDER);
+                for (const int32_t *id = partition_isr(p); id < partition_isr(p) + p->m->n_isr; id++)
+                        if (*id != broker && *id != p->m->leader_id)
+                                add(ret, v, p, *id);
+        }
+        return 0;
+}
+
+/* Adds the @n followers of one partition. Kafka may elect any of them, so the furthest behind counts. */
+static void add_successors(struct shortfall *sum, const struct lag *lags, int32_t n)
+{
+        int64_t most = 0;
+
+        for (const struct lag *l = lags; l < lags + n; l++) {
+                /* A replica outside the ISR is a matter for the safety check, and for the exits. */
+                if (!sum->successor && l->follower != LAG_OUTSIDER)
+                        sum->successor = l;
+                if (lag_records(l) == LAG_UNKNOWN)
+                        sum->records = LAG_UNKNOWN;
+                most = MAX(most, lag_records(l));
+                sum->may_be_more |= l->is_growing;
+        }
+        if (sum->records == LAG_UNKNOWN || __builtin_add_overflow(sum->records, most, &sum->records))
+                sum->records = LAG_UNKNOWN;
+}
+
+struct shortfall followers_judge(const struct kafka_view *v, int32_t broker, const struct lags *behind)
+{
+        struct shortfall sum = {0};
+
+        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
+                /* An unclean election can drop committed records too. */
+                bool has_no_limit = partition_depends_on(p, broker) && !p->topic->elects_cleanly &&
+                                    p != view_slot_partition(v);
+
+                if (is_silent_leader(v, p, broker))
+                        sum.records = LAG_UNKNOWN;
+                sum.may_be_more |= has_no_limit;
+        }
+        for (size_t at = 0; at < behind->n;) {
+                const struct lag *first = &behind->items[at];
+                const struct kafka_partition *p = &v->partitions[first->index];
+                int32_t ids[ZNODE_MAX_REPLICAS], n = 0;
+
+                while (at < behind->n && behind->items[at].index == first->index)
+                        ids[n++] = behind->items[at++].follower;
+                if (loses_leader(v, p, broker))
+                        add_successors(&sum, first, n);
+                else if (!sum.spare && view_relies_on(v, p, broker, ids, n))
+                        sum.spare = first;
+        }
+        return sum;
+}

@@ -19,3 +19,16 @@ int followers_on(const struct kafka_view *v, int32_t broker, struct arena *arena
         must_check;
 /* Whether @lags has a follower of @p. */
 bool followers_include(const struct kafka_view *v, const struct lags *lags, const struct kafka_partition *p);
+
+/* The replicas that the stop of @broker and of the view's group relies on. -ENOMEM. */
+int followers_of_stop(const struct kafka_view *v, int32_t broker, struct arena *arena, struct lags *ret)
+        must_check;
+
+/* What that stop does while some of them are behind. */
+struct shortfall {
+        const struct lag *successor; /* the first that Kafka may elect in the broker's place; or NULL */
+        const struct lag *spare;     /* the first that a partition needs in order to stay writable; or NULL */
+        int64_t records;             /* that elections may drop, or LAG_UNKNOWN */
+        bool may_be_more;            /* writes continue, or Kafka may hold an unclean election */
+};
+struct shortfall followers_judge(const struct kafka_view *v, int32_t broker, const struct lags *behind);

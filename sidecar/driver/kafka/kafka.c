@@ -139,7 +139,6 @@ static void destroy(void *state)
         (void)kpool_free(((struct kafka *)state)->probe_pool);
         (void)kafka_backlogs_free(((struct kafka *)state)->backlogs);
         (void)kafka_readings_free(((struct kafka *)state)->readings);
-        (void)kafka_marks_free(((struct kafka *)state)->marks);
         free(((struct kafka *)state)->bootstrap);
         json_decref(((struct kafka *)state)->setback.reply.body);
         free(state);

@@ -71,7 +71,6 @@ struct kafka {
         struct step_client client;
         struct reason warned;
         struct map *backlogs;  /* backlog.c, by broker ID */
-        struct map *marks;     /* unreplicated.c, by broker ID */
         struct map *readings;  /* settings.c */
         struct kafka_setback { /* kafka.c: a waiting stop has not advanced, although its old view let it */
                 int64_t until_ms;
@@ -170,12 +169,14 @@ bool kafka_read_certificate(struct kafka *k, const struct kafka_address *at, str
 
 /* --- followers.c: which replicas are caught up. Each takes LAG_PATIENCE_MS if one is not. --- */
 
+/* STEP_COMPARE. */
+int kafka_compare_logs(struct kafka *k) must_check;
 /* See followers_defer(). */
 int kafka_defer_elections(struct kafka *k, struct order_batch *b, bool with_orders) must_check;
 /* The replicas on @broker that are in the ISR, but not caught up. */
 int kafka_find_lag(struct kafka *k, int32_t broker, struct lags *ret) must_check;
 
-/* --- offsets.c, unreplicated.c --- */
+/* --- offsets.c --- */
 
 struct offsets_query {
         const struct kafka_view *view;
@@ -186,9 +187,7 @@ struct offsets_query {
 enum offsets_kind {
         OFFSETS_LOG_START,
         OFFSETS_LOG_END,
-        /* These two concern only the partitions that the broker leads. */
-        OFFSETS_LEADER_END,
-        OFFSETS_HIGH_WATERMARK,
+        OFFSETS_LEADER_END, /* only of the partitions that the broker leads */
 };
 
 /* The position of @p, which may be NULL, in `indexes`; or -1. */
@@ -197,11 +196,6 @@ ptrdiff_t offsets_query_find(const struct offsets_query *q, const struct kafka_p
  * and for those with an error. */
 int kafka_list_offsets(struct kafka *k, const struct offsets_query *q, const struct kafka_node *to,
                        enum offsets_kind kind, int64_t *ret) must_check;
-/* STEP_COMPARE. It takes up to half a second while followers are behind. */
-int kafka_compare_logs(struct kafka *k, const struct kafka_node *leader) must_check;
-/* The request's stop has its verdict, so the next one needs marks of its own. */
-void kafka_forget_marks(struct kafka *k);
-struct map *kafka_marks_free(struct map *marks);
 
 /* --- blocking.c: requests that can occupy one of a broker's request threads indefinitely --- */
 

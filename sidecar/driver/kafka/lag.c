@@ -33,7 +33,7 @@ static bool concerns(const struct lag *l, enum reading what, int32_t broker)
                 return false;
         if (what == LEADER_END)
                 return true;
-        return l->leader_end >= 0 && (what != HIGH_WATERMARK || l->follower_end < 0);
+        return l->leader_end > 0 && (what != HIGH_WATERMARK || l->follower_end < 0);
 }
 
 static int build_request(const struct lags *lags, enum reading what, struct arena *arena, struct query *q)
@@ -154,8 +154,9 @@ static int drop_caught_up(const struct lag_source *from, struct lags *lags)
         size_t kept = 0;
         int r;
 
+        /* A log that has never had a record needs no request. */
         for (size_t i = 0; i < lags->n; i++)
-                lags->items[i].follower_end = LAG_UNKNOWN;
+                lags->items[i].follower_end = lags->items[i].leader_end == 0 ? 0 : LAG_UNKNOWN;
         r = read_offsets(from, FOLLOWER_END, lags);
         if (r == 0)
                 r = read_offsets(from, HIGH_WATERMARK, lags);

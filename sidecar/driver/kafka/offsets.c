@@ -6,7 +6,6 @@
 
 #define LATEST      (-1)
 #define EARLIEST    (-2)
-#define CONSUMER    (-1)
 #define ANY_REPLICA (-2) /* a follower responds too, and the latest offset is the log's end */
 
 ptrdiff_t offsets_query_find(const struct offsets_query *q, const struct kafka_partition *p)
@@ -37,14 +36,12 @@ int kafka_list_offsets(struct kafka *k, const struct offsets_query *q, const str
                        enum offsets_kind kind, int64_t *ret)
 {
         KAFKA_SCRATCH(k);
-        bool of_leader = kind == OFFSETS_HIGH_WATERMARK || kind == OFFSETS_LEADER_END;
+        bool of_leader = kind == OFFSETS_LEADER_END;
         size_t capacity = (size_t)MIN(q->n, to->replicas) + 1;
         struct list_offsets_request_partition *partitions =
                 arena_alloc(&k->arena, capacity, sizeof(*partitions));
         struct list_offsets_request_topic *topics = arena_alloc(&k->arena, capacity, sizeof(*topics));
-        struct list_offsets_request req = {.replica_id =
-                                                   kind == OFFSETS_HIGH_WATERMARK ? CONSUMER : ANY_REPLICA,
-                                           .topics.items = topics};
+        struct list_offsets_request req = {.replica_id = ANY_REPLICA, .topics.items = topics};
         struct list_offsets_response res = {0};
         const struct kafka_topic *last = NULL;
         int r;

@@ -141,17 +141,20 @@ void kafka_probe_own(struct kafka *k, const struct kafka_address *failed, struct
 void kafka_probe_outsider(struct kafka *k)
 {
         cleanup_with(own_node_done) struct own_node own = {0};
-        struct node_probe direct = {0};
-        bool knows_better;
+        const struct kafka_view *v = &k->round->view;
+        const struct kafka_node *n = view_node(v, k->request->broker);
+        bool is_found;
 
         if (!k->request->local_stop)
                 return;
-        /* Brokers also report no controller if they have lost its address, or cannot log in to it. */
-        if (!k->round->view.controller_available && own_node_find(k->request->broker, 0, &own) &&
-            !own.node.is_broker)
-                direct = add_activity(k, &own, kafka_probe_controller(k, &own));
-        knows_better = direct.contact == CONTACT_RESPONDS || direct.host != HOST_FINDS_NOTHING;
-        k->reply->probe = knows_better ? direct : (struct node_probe){.is_outside = true};
+        is_found = !v->controller_available && own_node_find(k->request->broker, 0, &own);
+        /* Brokers also report no controller if they have lost its address, or cannot log in to it. Their
+         * report then shows only that a broker is fenced, and a controller must speak for itself. */
+        if (is_found && !own.node.is_broker)
+                k->reply->probe = add_activity(k, &own, kafka_probe_controller(k, &own));
+        else
+                k->reply->probe = (struct node_probe){.is_outside = v->controller_available || is_found ||
+                                                                    (n && node_is_broker(n))};
         k->reply->is_examined = true;
 }
 

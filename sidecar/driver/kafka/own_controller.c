@@ -21,7 +21,10 @@ static enum contact ask(struct kafka *k, const struct kafka_address *at, int16_t
         kpool_run(k->probe_pool, &call, 1, k->timeout_ms, &k->arena);
         if (call.contact == CONTACT_EXPIRED)
                 (void)!kafka_result(k, &call); /* sets the message */
-        return call.result == -EPROTONOSUPPORT ? CONTACT_UNKNOWN : call.contact;
+        /* A request that is unsupported, or whose response is invalid, is no evidence. */
+        return call.result == -EPROTONOSUPPORT || (call.result < 0 && call.contact == CONTACT_RESPONDS)
+                       ? CONTACT_UNKNOWN
+                       : call.contact;
 }
 
 static struct node_probe report_working(struct kafka *k, int32_t leader)
@@ -38,6 +41,30 @@ static struct node_probe report_outside(struct kafka *k, const char *why)
 {
         reason_format(&k->reply->why, "controller %" PRId32 " %s", k->request->broker, why);
         return (struct node_probe){.contact = CONTACT_RESPONDS, .is_outside = true};
+}
+
+/* A connection to a host that has lost its network stays open, so only the leader can show that it is active.
+ * Its silence proves nothing, and opens no exit. */
+static struct node_probe ask_named_leader(struct kafka *k, const struct describe_cluster_response *cluster)
+{
+        for (int32_t i = 0; i < cluster->brokers.n; i++) {
+                const struct describe_cluster_response_broker *b = &cluster->brokers.items[i];
+                struct kafka_address at = {.port = (uint16_t)b->port};
+                struct describe_quorum_response described = {0};
+
+                if (b->broker_id != cluster->controller_id || b->host.len <= 0)
+                        continue;
+                (void)snprintf(at.host, sizeof(at.host), "%.*s", b->host.len, b->host.data);
+                if (ask(k, &at, KEY_DESCRIBE_QUORUM, &kafka_quorum_request, &described) == CONTACT_RESPONDS &&
+                    quorum_of(&described))
+                        return report_working(k, b->broker_id);
+        }
+        reason_format(&k->reply->why,
+                      "the last known leader, controller %" PRId32
+                      ", does not confirm a quorum: bring the other controllers back, or use stepdown drain "
+                      "--force",
+                      cluster->controller_id);
+        return (struct node_probe){.contact = CONTACT_RESPONDS};
 }
 
 static struct node_probe ask_about_quorum(struct kafka *k, const struct kafka_address *at, int64_t pid)
@@ -63,7 +90,7 @@ static struct node_probe ask_about_quorum(struct kafka *k, const struct kafka_ad
          * connection to it, over which it fetches. */
         if (cluster.controller_id < 0 || listener_only_accepts(pid))
                 return report_outside(k, "has no quorum");
-        return report_working(k, cluster.controller_id);
+        return ask_named_leader(k, &cluster);
 }
 
 static size_t list_voters(struct kafka *k, const struct own_node *own, struct kafka_address ret[VOTERS_MAX])

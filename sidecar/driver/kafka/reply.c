@@ -79,6 +79,56 @@ static void describe_replicas(const struct step *s, struct reason *ret)
         }
 }
 
+/* A gate's message ends with its own way out. */
+static const char *force_advice(const struct step *s)
+{
+        return s->client->is_gate ? "override the gate" : "use stepdown drain --force";
+}
+
+/* Kafka reports a leader that serves no follower exactly as it reports followers that are slow. */
+static void describe_own_followers(const struct step *s, struct reason *ret)
+{
+        const struct kafka_view *v = s->view;
+
+        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
+                if (p->m->leader_id != s->broker || !view_is_under_min_isr(v, p) ||
+                    !view_holds_up(v, p, s->broker))
+                        continue;
+                reason_format(
+                        ret,
+                        "the followers of %s-%" PRId32
+                        " are out of sync: wait while they copy; if this broker no longer serves them, %s",
+                        p->topic->name, p->m->partition_index, force_advice(s));
+                return;
+        }
+}
+
+static void describe_lag(const struct step *s, enum stop_cause cause, struct reason *ret)
+{
+        const struct shortfall lack = step_shortfall(s);
+        const struct lag *l = cause == CAUSE_UNREPLICATED ? lack.successor : lack.spare;
+
+        if (lag_records(l) == LAG_UNKNOWN)
+                reason_format(ret,
+                              "broker %" PRId32 " does not report the log end of %s-%" PRId32
+                              ": see its log, or %s",
+                              l->leader_end < 0 ? l->leader : l->follower, l->topic, l->partition,
+                              force_advice(s));
+        else if (cause == CAUSE_SPARE_BEHIND)
+                reason_format(ret,
+                              "%s-%" PRId32 " needs broker %" PRId32
+                              ", which is in the ISR but lacks %" PRId64
+                              " records: wait, restart that broker if it is stuck, or %s",
+                              l->topic, l->partition, l->follower, lag_records(l), force_advice(s));
+        else
+                reason_format(ret,
+                              "its in-sync followers have yet to copy %" PRId64
+                              " records, which a leader election would drop (broker %" PRId32 ", %s-%" PRId32
+                              "): %s, restart a stuck follower, or %s",
+                              MAX(lack.records, lag_records(l)), l->follower, l->topic, l->partition,
+                              l->is_growing ? "slow the producers down" : "wait", force_advice(s));
+}
+
 static void describe_quorum(const struct step *s, struct reason *ret)
 {
         const struct kafka_check *c = s->check;
@@ -173,13 +223,13 @@ void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret)
                 describe_no_controller(s->view, ret);
                 break;
         case CAUSE_REPLICAS:
-                if (s->records_owed > 0)
-                        reason_format(ret,
-                                      "its in-sync followers have yet to copy %" PRId64
-                                      " records, which a leader election would drop",
-                                      s->records_owed);
-                else
-                        describe_replicas(s, ret);
+                describe_replicas(s, ret);
+                if (!ret->text[0])
+                        describe_own_followers(s, ret);
+                break;
+        case CAUSE_UNREPLICATED:
+        case CAUSE_SPARE_BEHIND:
+                describe_lag(s, cause, ret);
                 break;
         case CAUSE_TOO_FEW_REPLICAS:
                 describe_doomed(s, ret);
@@ -198,7 +248,6 @@ void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret)
         case CAUSE_SLOTLESS_PEER:
         case CAUSE_UNLISTED:
         case CAUSE_ISOLATED:
-        case CAUSE_NOT_SERVING:
         case CAUSE_CYCLE:
         case CAUSE_LAST_REPLICA:
         case CAUSE_VOTER_BEHIND:
@@ -334,17 +383,25 @@ static json_t *wait_json(struct kafka *k)
                          s->judged ? kafka_affected_json(k) : NULL);
 }
 
+/* A count that is missing is unknown. */
+static void add_records(const struct step *s, json_t *body)
+{
+        const struct shortfall lack = step_shortfall(s);
+
+        if (lack.records == LAG_UNKNOWN)
+                return;
+        (void)json_object_set_new(body, "unreplicated_records", json_integer(lack.records));
+        if (s->reply.ruling.decision == RULING_GO && !lack.may_be_more)
+                (void)json_object_set_new(body, "records_at_risk", json_integer(lack.records));
+}
+
 static int respond(struct kafka *k, int status, json_t *body)
 {
         const struct step *s = &k->round->step;
         const struct queue_report queue = step_queue(s);
 
         (void)json_object_set_new(body, "queue", queue_to_json(&queue));
-        if (s->did[STEP_COMPARE] == STEP_OK)
-                (void)json_object_set_new(body, "unreplicated_records",
-                                          json_integer(s->records_unreplicated));
-        if (s->reply.ruling.decision == RULING_GO && s->did[STEP_COMPARE])
-                kafka_forget_marks(k);
+        add_records(s, body);
         return worker_respond(k->reply, status, ruling_add_json(body, s->reply.ruling));
 }
 

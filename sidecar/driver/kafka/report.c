@@ -86,6 +86,8 @@ static json_t *conditions_json(struct kafka *k, const struct stop_facts *facts)
                 [CAUSE_QUORUM_UNKNOWN] = "controller_quorum",
                 [CAUSE_TOO_FEW_VOTERS] = "controller_quorum",
                 [CAUSE_BROKER_SILENT] = "broker_silent",
+                [CAUSE_UNREPLICATED] = "unreplicated",
+                [CAUSE_SPARE_BEHIND] = "spare_behind",
                 [CAUSE_SLOT_UNAVAILABLE] = "drain_slot_unavailable",
                 [CAUSE_SLOT_UNUSABLE] = "drain_slot_unavailable",
         };
@@ -478,8 +480,10 @@ int kafka_report_check(struct kafka *k)
         r = kafka_assess(k, n);
         if (r == 0)
                 r = try_slot(k);
-        if (r == 0 && s->view_age == VIEW_FRESH)
-                r = kafka_confirm_peers(k, n);
+        if (r == 0 && s->view_age == VIEW_FRESH) {
+                r = kafka_confirm_peers(k, n) ?: kafka_compare_logs(k);
+                step_done(s, STEP_COMPARE, r == 0 ? STEP_OK : STEP_FAILED);
+        }
         if (r < 0)
                 return r;
         qsort(v->group, (size_t)v->n_group, sizeof(*v->group), compare_int32);

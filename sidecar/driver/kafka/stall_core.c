@@ -37,44 +37,6 @@ bool stall_has_no_route(const struct kafka_view *v, int32_t id)
         return true;
 }
 
-/* Whether @follower is in sync with a leader other than @id, which shows that it can replicate. */
-static bool follows_another_leader(const struct kafka_view *v, int32_t follower, int32_t id)
-{
-        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
-                int32_t leader = p->m->leader_id;
-
-                if (leader >= 0 && leader != id && leader != follower && view_can_lead(v, p, follower, id))
-                        return true;
-        }
-        return false;
-}
-
-bool stall_is_not_serving(const struct kafka_view *v, int32_t id)
-{
-        int32_t witnesses[KAFKA_NODES_MAX], n_witnesses = 0;
-
-        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
-                if (!view_holds_up(v, p, id))
-                        continue;
-                /* This partition lacks a replica for a reason that is not the broker's. */
-                if (p->m->leader_id != id)
-                        return false;
-                if (!view_is_under_min_isr(v, p))
-                        continue;
-                for (int32_t i = 0; i < p->m->n_replicas; i++) {
-                        int32_t follower = p->m->replicas[i];
-
-                        if (partition_is_behind(p, follower) && !partition_is_lost(v, p, follower) &&
-                            !ids_contain(witnesses, n_witnesses, follower))
-                                witnesses[n_witnesses++] = follower;
-                }
-        }
-        for (int32_t i = 0; i < n_witnesses; i++)
-                if (follows_another_leader(v, witnesses[i], id))
-                        return true;
-        return false;
-}
-
 /* The brokers that a stop waits for, directly or through their own stops. */
 struct awaited {
         const int32_t *waiting;
@@ -92,6 +54,9 @@ static bool await_replicas(const struct kafka_view *v, const struct kafka_partit
                 /* Kafka takes a failed log directory back only in a restart. */
                 bool is_lost = partition_is_lost(v, p, replica);
 
+                /* A new replica is out of sync because it is still copying, which no restart speeds up. */
+                if (!is_lost && partition_is_adding(p, replica))
+                        return false;
                 if (!is_lost && !partition_is_behind(p, replica))
                         continue;
                 if (!is_lost && !wants_restart)

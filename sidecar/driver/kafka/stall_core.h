@@ -13,8 +13,6 @@ struct absence {
 bool stall_is_isolated(const struct kafka_view *v, int32_t id);
 /* Whether this host's kernel reports every broker other than @id as unreachable. */
 bool stall_has_no_route(const struct kafka_view *v, int32_t id);
-/* The stop of @id waits only for its own followers, and the fault is not theirs. */
-bool stall_is_not_serving(const struct kafka_view *v, int32_t id);
 /* The stop of @id waits only for brokers that need a restart, and each of their stops waits in turn.
  * @waiting: the @n_waiting brokers that have requested one. It needs min_isr of all under-replicated topics.
  */

@@ -86,7 +86,7 @@ static int perform(struct kafka *k, enum step_action action)
         case STEP_CONFIRM:
                 return kafka_confirm_peers(k, subject(k));
         case STEP_COMPARE:
-                return kafka_compare_logs(k, subject(k));
+                return kafka_compare_logs(k);
         case STEP_MAY_ALTER:
                 return kafka_check_alter_right(k);
         case STEP_REASSIGNMENTS:

@@ -37,24 +37,27 @@ int step_find_time(struct step *s)
 
 void step_note_shutdown(struct step *s)
 {
-        struct step_client *c = s->client;
+        struct known_shutdown *known = &s->client->shutdown;
+        int64_t began_ms = known->began_ms;
         int64_t record_ms = s->slot->cluster_stop_ms, time_ms = step_cluster_time(s);
 
         /* The last brokers to stop can no longer read the topic, so they keep what they have seen. */
         if (!step_knows_slot(s))
                 return;
         /* They cannot write it either, which leaves only this host's clock. */
-        if (time_ms != 0)
-                c->shutdown_began_ms = s->now_ms - MAX(time_ms - record_ms, INT64_C(0));
-        else if (record_ms != c->shutdown_record_ms)
-                c->shutdown_began_ms = s->now_ms - MAX(s->wall_ms - record_ms, INT64_C(0));
-        c->shutdown_record_ms = record_ms;
+        if (time_ms != 0 || known->source != DECLARED_RECORDED || record_ms != known->record_ms)
+                began_ms = s->now_ms - MAX((time_ms ?: s->wall_ms) - record_ms, INT64_C(0));
+        /* The slot cannot call off a declaration that it has never had. */
+        if (known->source == DECLARED_LOCAL && (record_ms == 0 || s->now_ms - began_ms >= WAIT_OVERRIDE_MS))
+                return;
+        known->source = record_ms != 0 ? DECLARED_RECORDED : DECLARED_NONE;
+        known->began_ms = began_ms;
+        known->record_ms = record_ms;
 }
 
 bool step_cluster_stops(const struct step *s)
 {
-        return s->client->shutdown_record_ms != 0 &&
-               s->now_ms - s->client->shutdown_began_ms < WAIT_OVERRIDE_MS;
+        return step_knows_shutdown(s, DECLARED_RECORDED);
 }
 
 enum leader_rank step_rank(const struct step *s, int32_t broker)
@@ -502,7 +505,7 @@ static bool presence_is_due(const struct step *s)
         if (s->access != SLOT_READ || s->own_node < 0)
                 return false;
         /* The write ends that declaration, so that it does not apply to a later outage. */
-        if (s->now_ms < s->client->unrecorded_until_ms)
+        if (step_knows_shutdown(s, DECLARED_LOCAL))
                 return true;
         return now_ms == 0 || seen_ms == 0 || now_ms - seen_ms >= STEP_PRESENCE_MS;
 }
@@ -561,7 +564,8 @@ static bool end_overrides(struct step *s)
         struct step_client *c = s->client;
         bool declared = s->slot->cluster_stop_ms != 0;
 
-        c->shutdown_record_ms = c->unrecorded_until_ms = c->force_waits_until_ms = 0;
+        c->shutdown.source = DECLARED_NONE;
+        c->force_waits_until_ms = 0;
         s->slot->cluster_stop_ms = 0;
         for (int32_t i = 0; i < s->slot->n_nodes; i++)
                 s->slot->nodes[i].stop_ms = 0;
@@ -767,7 +771,9 @@ void step_done(struct step *s, enum step_action action, enum step_outcome outcom
         if ((action == STEP_RESTORE || action == STEP_RESTORE_REST) && outcome == STEP_OK)
                 s->client->restored = s->restoring;
         if (step_is_write(action) && outcome == STEP_OK) {
-                s->client->force_waits_until_ms = s->client->unrecorded_until_ms = 0;
+                s->client->force_waits_until_ms = 0;
+                if (s->client->shutdown.source == DECLARED_LOCAL)
+                        s->client->shutdown.source = DECLARED_NONE;
                 s->client->slotless.watch = (struct exit_watch){0};
         }
 }

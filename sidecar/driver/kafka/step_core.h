@@ -10,12 +10,14 @@
  *
  *   - The slot is read before the view, so a write succeeds only if the slot has not changed since then.
  *   - A grant ends the step, so a verdict rests on a view that is newer than the grant.
+ *   - A verdict rests on log ends from its own step.
  *   - A verdict is written to the slot before it is reported.
  *   - Only brokers' clocks end a lease or a cluster shutdown.
  *
  * The life of a holder of the slot, which any client that may write records:
  *
  *   held --(seen down, or its host reports a restart)--> left --(it serves again)--> released
+ *   held --(its stop becomes unsafe before the verdict)--> released
  *   held, left --(undo, --force of another node, lease expiry)--> released */
 #pragma once
 
@@ -43,7 +45,7 @@ enum step_action {
         STEP_REPAIR,  /* reassign the slot's topic to `slot_replicas` */
         STEP_ASSESS,  /* fill `own`, `may_elect_others` and the settings; clear a silent node's `contact` */
         STEP_CONFIRM, /* clear `contact` and `caught_up` of nodes that give no new sign of life */
-        STEP_COMPARE, /* set `records_owed` and `records_unreplicated` */
+        STEP_COMPARE, /* set `behind` */
         STEP_MAY_ALTER,
         STEP_REASSIGNMENTS,   /* add them to the view */
         STEP_APPLY_DRAIN,     /* apply `batch` */
@@ -129,6 +131,21 @@ struct step_reply {
         bool pending;
 };
 
+/* The cluster shutdown that a client knows of. It is in effect for WAIT_OVERRIDE_MS. */
+struct known_shutdown {
+        enum shutdown_source {
+                DECLARED_NONE,
+                DECLARED_LOCAL, /* on this host, while the slot was unwritable; any successful write ends it
+                                 */
+                DECLARED_RECORDED, /* in the slot, when that was last read */
+        } source;
+        int64_t began_ms;  /* by the client's monotonic clock */
+        int64_t record_ms; /* of DECLARED_RECORDED, by a broker's clock */
+        /* The last drain whose declaration was recorded. It outlasts the shutdown, so that this drain notices
+         * an undo. */
+        char drain_id[DRAIN_TEXT_MAX];
+};
+
 /* One client's settings, and what it remembers between requests. Its times are monotonic. */
 struct step_client {
         int64_t lease_ms;
@@ -141,14 +158,11 @@ struct step_client {
 
         int64_t log_offset_ms; /* the slot leader's clock minus the monotonic one */
         int64_t log_offset_until_ms;
-        /* The cluster shutdown that it has last read, and when that began by its own clock. 0: none. */
-        int64_t shutdown_record_ms, shutdown_began_ms;
-        char declared_stop[DRAIN_TEXT_MAX]; /* the last drain whose declaration was recorded */
-        int64_t unrecorded_until_ms;        /* a declaration that was not; 0 after each successful write */
-        int64_t repair_after_ms;            /* of the slot's topic */
-        int64_t force_waits_until_ms;       /* for the slot; 0 after each successful write */
-        char noted_stop[DRAIN_TEXT_MAX];    /* the last drain recorded as a stop without a restart */
-        int32_t most_voters;                /* the largest quorum that it has seen recently, and when */
+        struct known_shutdown shutdown;
+        int64_t repair_after_ms;         /* of the slot's topic */
+        int64_t force_waits_until_ms;    /* for the slot; 0 after each successful write */
+        char noted_stop[DRAIN_TEXT_MAX]; /* the last drain recorded as a stop without a restart */
+        int32_t most_voters;             /* the largest quorum that it has seen recently, and when */
         int64_t most_voters_ms;
         struct node_evidence {
                 int32_t node;
@@ -195,9 +209,7 @@ struct step {
         struct kafka_tally own;  /* by the node itself */
         /* Only for a stall: a partition whose ISR has only this node also has an eligible leader replica. */
         bool may_elect_others;
-        /* Of the partitions that the node leads, the records that an in-sync follower lacks: those that the
-         * node had when its stop got its turn, and all. */
-        int64_t records_owed, records_unreplicated;
+        struct lags behind; /* those of followers_of_stop() that are not caught up */
         int32_t led;
         bool successors_serve;
         struct replica_order *saved;
@@ -262,6 +274,8 @@ void step_judge(struct step *s);
 /* What the step has found that bears on the stop of the request's node. A stop and a check both rule on it.
  * It also times the node's silence in the client's memory. */
 struct stop_facts step_facts(struct step *s);
+/* What STEP_COMPARE has found. Before that, the records are unknown. */
+struct shortfall step_shortfall(const struct step *s);
 /* The evidence for an exit of @node that the client has timed. */
 struct evidence step_exit_evidence(const struct step_client *c, int32_t node);
 /* The queue as the request's node sees it. */

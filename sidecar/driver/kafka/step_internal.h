@@ -36,6 +36,13 @@ static inline int step_commit(struct step *s, struct step_reply reply)
         return STEP_WRITE_FINAL;
 }
 
+static inline bool step_knows_shutdown(const struct step *s, enum shutdown_source source)
+{
+        const struct known_shutdown *known = &s->client->shutdown;
+
+        return known->source == source && s->now_ms - known->began_ms < WAIT_OVERRIDE_MS;
+}
+
 /* A single node has no peer to wait for, so its stop is a cluster shutdown too. */
 static inline bool step_is_shutdown(const struct step *s)
 {
@@ -64,6 +71,8 @@ bool step_is_next(const struct step *s);
 int32_t step_list_waiting(const struct step *s, int32_t ret[KAFKA_NODES_MAX]);
 /* See queue_overtakes(). */
 bool step_overtakes(const struct step *s, int32_t broker);
+/* Enters the request's node in the queue of the next record, or renews its place. */
+void step_take_place(struct step *s);
 /* For a step whose reply is a wait: takes or renews a place in the queue if that is due, and replies. */
 int step_keep_place(struct step *s);
 /* What the client remembers of @node. A new entry replaces the one that was used least recently. */

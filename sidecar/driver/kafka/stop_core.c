@@ -99,6 +99,36 @@ static struct ruling rule(struct step *s, bool may_hurry)
                                                 .strict = ask_of(s)->strict});
 }
 
+/* Whether the grant of @h has replaced the node's previous one, from which it had not returned. */
+static bool continues_turn(const struct slot_state *slot, const struct slot_drain *h)
+{
+        for (const struct slot_drain *d = slot->drains; d < slot->drains + slot->n_drains; d++)
+                if (d->broker == h->broker && d->ended_ms == h->started_ms)
+                        return true;
+        return false;
+}
+
+/* The cure for an unsafe stop may be another node's restart, which needs the slot. */
+static bool must_release(const struct step *s, enum stop_cause cause)
+{
+        const struct slot_drain *h = own_drain(s);
+
+        /* With a verdict, the node may be exiting already. */
+        if (!h || h->ready_ms != 0)
+                return false;
+        /* The other stops still wait for its return from the previous restart. */
+        if (continues_turn(s->slot, h))
+                return false;
+        /* If all brokers stop for good, no restart will cure anything. */
+        if (step_find_shutdown(s) != SHUTDOWN_NONE)
+                return false;
+        /* A drain's own elections delay followers for a moment, and a release would undo them. If a follower
+         * stays behind, Kafka removes it from the ISR. */
+        if (stop_cause_is_lag(cause))
+                return !h->demote;
+        return stop_cause_gap(cause) == GAP_UNSAFE;
+}
+
 /* Ends the step, unless the ruling is to go. */
 static int obey(struct step *s, struct ruling ruling)
 {
@@ -109,45 +139,40 @@ static int obey(struct step *s, struct ruling ruling)
         if (s->access == SLOT_READ)
                 s->client->slotless.watch = (struct exit_watch){0};
         s->reply = (struct step_reply){.kind = REPLY_WAIT, .ruling = ruling};
-        return step_keep_place(s);
+        if (!must_release(s, ruling.cause))
+                return step_keep_place(s);
+        slot_release(s->slot, own_drain(s), SLOT_REJECTED);
+        if (ask_of(s)->queues)
+                step_take_place(s);
+        return step_commit(s, s->reply);
 }
 
 /* A frozen or dead peer still looks healthy for seconds, so a verdict needs a new sign of life from each. */
 static int confirm(struct step *s)
 {
-        int r = step_require(s, STEP_CONFIRM);
+        /* The comparison can take a second, which must not age that sign. */
+        int r = step_require(s, STEP_COMPARE);
 
+        if (r == GO_ON)
+                r = step_require(s, STEP_CONFIRM);
         return r == GO_ON ? assess(s) : r;
 }
 
-/* --- records that only the leader has --- */
-
-static bool may_drop_records(const struct step *s)
+/* Reads the log ends, and rules again with them. */
+static int obey_followers(struct step *s, bool may_hurry, struct ruling *ret)
 {
-        return is_forced(s) || ask_of(s)->hurried;
+        int r = step_require(s, STEP_COMPARE);
+
+        if (r != GO_ON)
+                return r;
+        *ret = rule(s, may_hurry);
+        return obey(s, *ret);
 }
 
 /* Kafka elects any in-sync follower, and the old leader then truncates what that one lacks. */
-static int compare_logs(struct step *s)
-{
-        /* A silent broker's stop may be its cure, and no request could find its log ends. */
-        if (s->remaining == 0 || !node_responds(node_of(s)))
-                return GO_ON;
-        if (s->did[STEP_COMPARE] && may_drop_records(s))
-                return GO_ON;
-        return step_require(s, STEP_COMPARE);
-}
-
-static bool awaits_followers(const struct step *s)
-{
-        return s->records_owed > 0 && !may_drop_records(s);
-}
-
 static enum stop_gap gap_of_records(const struct step *s)
 {
-        bool is_known = s->remaining == 0 || s->did[STEP_COMPARE] == STEP_OK;
-
-        return is_known && s->records_owed == 0 ? GAP_NONE : GAP_RECORDS_AT_RISK;
+        return step_shortfall(s).records == 0 ? GAP_NONE : GAP_RECORDS_AT_RISK;
 }
 
 /* --- without the slot --- */
@@ -179,14 +204,11 @@ static int go_without_slot(struct step *s)
         bool takes_exit = ruling.decision == RULING_GO && stop_cause_is_exit(ruling.cause);
         /* The stop usually follows this rejection, so it needs the same evidence as a verdict. */
         bool is_rejected = ruling.decision == RULING_REJECT && ruling.cause == CAUSE_SLOT_UNUSABLE;
-        int r = takes_exit && ruling.cause == CAUSE_SLOTLESS_TURN ? compare_logs(s) : GO_ON;
+        int r = is_rejected || takes_exit ? confirm(s) : GO_ON;
 
-        if (r == GO_ON && awaits_followers(s))
-                return wait_for(s, CAUSE_REPLICAS, GAP_NO_SLOT);
-        if (r == GO_ON && (is_rejected || takes_exit))
-                r = confirm(s);
         if (r == GO_ON)
-                r = obey(s, ruling);
+                r = is_rejected || ruling.decision == RULING_GO ? obey_followers(s, false, &ruling)
+                                                                : obey(s, ruling);
         if (r != GO_ON)
                 return r;
         if (takes_exit || (is_forced(s) && force_has_waited(s)))
@@ -198,6 +220,17 @@ static int go_without_slot(struct step *s)
 
 static int reply_shutdown(struct step *s, enum stop_gap gap)
 {
+        bool has_leaders;
+
+        if (ask_of(s)->before_stop && s->did[STEP_READ] == STEP_OK && !s->did[STEP_VIEW])
+                return STEP_VIEW;
+        s->remaining = view_tally(s->view, s->broker).leaders;
+        has_leaders = ask_of(s)->before_stop && s->remaining > 0;
+        if (has_leaders && !s->did[STEP_COMPARE])
+                return STEP_COMPARE;
+        /* SIGTERM moves leaders in a shutdown too. The followers are stopping, so no wait would help. */
+        if (has_leaders && gap_of_records(s) != GAP_NONE)
+                gap = GAP_RECORDS_AT_RISK;
         return step_reply(s, (struct step_reply){.kind = REPLY_STATE,
                                                  .state = STATE_CLUSTER_STOP,
                                                  .ruling = {RULING_GO, CAUSE_CLUSTER_SHUTDOWN, gap}});
@@ -206,7 +239,7 @@ static int reply_shutdown(struct step *s, enum stop_gap gap)
 /* Brokers that stop at once would take the slot's topic away from the other sidecars before they read it. */
 static int join_shutdown(struct step *s)
 {
-        bool spreads = s->now_ms < s->client->shutdown_began_ms + ANNOUNCE_MS;
+        bool spreads = s->now_ms < s->client->shutdown.began_ms + ANNOUNCE_MS;
 
         if (spreads && !ask_of(s)->hurried && !is_forced(s))
                 return wait_for(s, CAUSE_SHUTDOWN_SPREADS, GAP_NONE);
@@ -216,7 +249,7 @@ static int join_shutdown(struct step *s)
 static int declare_shutdown(struct step *s)
 {
         struct step_client *c = s->client;
-        bool has_declared = c->declared_stop[0] && strcmp(c->declared_stop, ask_of(s)->drain_id) == 0;
+        bool has_declared = c->shutdown.drain_id[0] && strcmp(c->shutdown.drain_id, ask_of(s)->drain_id) == 0;
         bool is_recent;
 
         if (!s->did[STEP_READ])
@@ -226,7 +259,7 @@ static int declare_shutdown(struct step *s)
         if (has_declared && !step_cluster_stops(s))
                 return step_end(s, REPLY_UNDONE);
         /* A new record would make every stop wait again, and a play declares the shutdown on each host. */
-        is_recent = step_cluster_stops(s) && s->now_ms - c->shutdown_began_ms < REDECLARE_MS;
+        is_recent = step_cluster_stops(s) && s->now_ms - c->shutdown.began_ms < REDECLARE_MS;
         if (!is_recent && s->access == SLOT_READ && !s->did[STEP_WRITE_SHUTDOWN]) {
                 s->slot->cluster_stop_ms = SLOT_NOW;
                 return STEP_WRITE_SHUTDOWN;
@@ -234,10 +267,11 @@ static int declare_shutdown(struct step *s)
         /* The declaration holds for this stop, and its gap says that the other nodes do not know of it. */
         if (!step_cluster_stops(s)) {
                 if (ask_of(s)->cluster_stop)
-                        c->unrecorded_until_ms = s->now_ms + WAIT_OVERRIDE_MS;
+                        c->shutdown =
+                                (struct known_shutdown){.source = DECLARED_LOCAL, .began_ms = s->now_ms};
                 return reply_shutdown(s, GAP_NO_SLOT);
         }
-        text_copy(c->declared_stop, sizeof(c->declared_stop), ask_of(s)->drain_id);
+        text_copy(c->shutdown.drain_id, sizeof(c->shutdown.drain_id), ask_of(s)->drain_id);
         return join_shutdown(s);
 }
 
@@ -245,7 +279,7 @@ static int declare_shutdown(struct step *s)
  * the slot's topic is unwritable, and is never recorded later. */
 static int follow_unrecorded(struct step *s)
 {
-        if (s->now_ms >= s->client->unrecorded_until_ms)
+        if (!step_knows_shutdown(s, DECLARED_LOCAL))
                 return GO_ON;
         if (!s->did[STEP_READ])
                 return STEP_READ;
@@ -406,15 +440,14 @@ static int claim(struct step *s, bool demote)
 static int give_verdict(struct step *s, enum step_state verdict)
 {
         struct slot_drain *h = own_drain(s);
-        struct ruling ruling;
+        struct ruling ruling = {0};
         int r = confirm(s);
 
         assert(h && s->access == SLOT_READ);
+        if (r == GO_ON)
+                r = obey_followers(s, verdict == STATE_DRAINED, &ruling);
         if (r != GO_ON)
                 return r;
-        ruling = rule(s, verdict == STATE_DRAINED);
-        if (ruling.decision != RULING_GO)
-                return obey(s, ruling);
         ruling.gap = MAX(ruling.gap, gap_of_records(s));
         if (h->ready_ms == 0)
                 h->ready_ms = SLOT_NOW;
@@ -423,18 +456,6 @@ static int give_verdict(struct step *s, enum step_state verdict)
         renew(s, h);
         /* The write fails if the slot has changed hands since it was read. */
         return step_commit(s, (struct step_reply){.kind = REPLY_STATE, .state = verdict, .ruling = ruling});
-}
-
-/* The drain keeps the slot meanwhile, so that no follower stops. */
-static int hold_for_followers(struct step *s, struct slot_drain *h)
-{
-        const struct step_reply reply = {.kind = REPLY_STATE,
-                                         .state = STATE_DRAINING,
-                                         .ruling = {RULING_WAIT, CAUSE_REPLICAS, GAP_RECORDS_AT_RISK}};
-
-        assert(h);
-        renew(s, h);
-        return step_commit(s, reply);
 }
 
 /* --- demotion --- */
@@ -540,6 +561,14 @@ static int demote(struct step *s, struct slot_drain *h)
 
 /* --- the two kinds of request --- */
 
+/* No drain elects a replica that may lack records. A stop that cannot wait for them reports them instead. */
+static bool leaves_elections_to_kafka(const struct step *s)
+{
+        bool is_unproven = step_shortfall(s).successor || !node_responds(node_of(s));
+
+        return s->remaining > 0 && is_unproven && (ask_of(s)->before_stop || is_forced(s));
+}
+
 static int advance(struct step *s)
 {
         struct slot_drain *h = own_drain(s);
@@ -555,12 +584,11 @@ static int advance(struct step *s)
                 return go_without_slot(s);
         ruling = rule(s, true);
         r = obey(s, ruling);
-        if (r == GO_ON && h)
-                r = compare_logs(s);
+        /* A stop waits for its followers without the slot, and a drain before each batch of elections. */
+        if (r == GO_ON && (!h || (wants_demotion(s) && s->remaining > 0)))
+                r = obey_followers(s, true, &ruling);
         if (r != GO_ON)
                 return r;
-        if (awaits_followers(s))
-                return hold_for_followers(s, h);
         /* The leaders that matter have no successor, so a demotion would never finish. */
         if (stop_cause_is_exit(ruling.cause))
                 return h ? give_verdict(s, STATE_CLEARED) : claim(s, false);
@@ -570,6 +598,8 @@ static int advance(struct step *s)
         if (!h)
                 return claim(s, may);
         h->demote = may;
+        if (leaves_elections_to_kafka(s))
+                return give_verdict(s, STATE_CLEARED);
         /* A stop that follows a completed drain reports that drain's verdict. */
         return may && (wants_demotion(s) || s->remaining == 0) ? demote(s, h)
                                                                : give_verdict(s, STATE_CLEARED);

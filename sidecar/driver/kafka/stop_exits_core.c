@@ -16,8 +16,6 @@ static enum wait_exit find_cure(const struct step *s, const struct stop_facts *f
                 return EXIT_ISOLATED;
         if (!holds(f, CAUSE_REPLICAS) || !s->view->controller_available)
                 return EXIT_NONE;
-        if (stall_is_not_serving(s->view, s->broker))
-                return EXIT_NOT_SERVING;
         return stall_is_cycle(s->view, s->broker, waiting, step_list_waiting(s, waiting)) ? EXIT_CYCLE
                                                                                           : EXIT_NONE;
 }

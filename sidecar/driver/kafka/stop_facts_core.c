@@ -235,6 +235,25 @@ static bool slot_needs_operator(const struct step *s)
         return p && online < p->topic->min_isr && !slot_holder(s->slot);
 }
 
+struct shortfall step_shortfall(const struct step *s)
+{
+        return s->did[STEP_COMPARE] == STEP_OK ? followers_judge(s->view, s->broker, &s->behind)
+                                               : (struct shortfall){.records = LAG_UNKNOWN};
+}
+
+static void add_followers(const struct step *s, struct stop_facts *f)
+{
+        const struct shortfall lack = step_shortfall(s);
+        const struct stop_request *ask = s->request->ask;
+
+        /* The stop follows its deadline in any case, and only a verdict reports the records. */
+        if (lack.successor && !(ask && ask->hurried && ask->before_stop))
+                add_cause(f, CAUSE_UNREPLICATED);
+        /* Kafka removes a stuck follower from the ISR only after replica.lag.time.max.ms. */
+        if (lack.spare)
+                add_cause(f, CAUSE_SPARE_BEHIND);
+}
+
 struct stop_facts step_facts(struct step *s)
 {
         const struct kafka_node *n = view_node(s->view, s->broker);
@@ -257,6 +276,7 @@ struct stop_facts step_facts(struct step *s)
         if (is_silent(s, n))
                 f.cure[CAUSE_BROKER_SILENT] = n->login_failure ? STOP_WAIT_OFFLINE : STOP_WAIT_CATCH_UP;
         add_controllers(s, &f);
+        add_followers(s, &f);
         host_stop_add_facts(&s->request->host, &f);
         /* A check takes a first look before it has judged the stop, which must not end the evidence. */
         if (s->request->op == DRIVER_CHECK && !s->judged)

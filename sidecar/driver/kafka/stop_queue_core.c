@@ -109,23 +109,32 @@ static bool place_is_due(const struct step *s, const struct slot_node *own, int6
         return time_now(s) >= own->asked_ms + own->place_ms / 2;
 }
 
+static int64_t place_ms_of(const struct stop_request *ask)
+{
+        return ask->deadline_ms > 0 ? MIN(ask->deadline_ms, (int64_t)PLACE_MS) : PLACE_MS;
+}
+
+void step_take_place(struct step *s)
+{
+        struct slot_node *n = slot_node(s->slot, s->broker);
+
+        n->queued_ms = has_place(s, n) ? n->queued_ms : SLOT_NOW;
+        n->asked_ms = SLOT_NOW;
+        n->place_ms = place_ms_of(s->request->ask);
+        n->intent = s->request->ask->intent;
+}
+
 int step_keep_place(struct step *s)
 {
         const struct stop_request *ask = s->request->ask;
         const struct slot_node own = slot_node_of(s->slot, s->broker);
-        int64_t place_ms = ask->deadline_ms > 0 ? MIN(ask->deadline_ms, (int64_t)PLACE_MS) : PLACE_MS;
         bool can_write = s->access == SLOT_READ && s->view->controller_available;
-        struct slot_node *n;
 
         if (!ask->queues || !can_write || step_active_drain(s, s->broker))
                 return STEP_REPLY;
-        if (!place_is_due(s, &own, place_ms) || would_disturb_holder(s))
+        if (!place_is_due(s, &own, place_ms_of(ask)) || would_disturb_holder(s))
                 return STEP_REPLY;
-        n = slot_node(s->slot, s->broker);
-        n->queued_ms = has_place(s, n) ? n->queued_ms : SLOT_NOW;
-        n->asked_ms = SLOT_NOW;
-        n->place_ms = place_ms;
-        n->intent = ask->intent;
+        step_take_place(s);
         return STEP_WRITE_PLACE;
 }
 

@@ -432,9 +432,10 @@ static int32_t min_isr_without(const struct kafka_view *v, const struct kafka_pa
         return strictest > 0 ? strictest : min_isr_at(v, p, id);
 }
 
-/* What stopping @id does to @p, while the departing nodes are about to stop too. */
+/* What stopping @id does to @p, while the departing nodes are about to stop too. The replicas in @behind
+ * count as catching up, even in the ISR. */
 static struct stop_verdict view_judge(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
-                                      int32_t min_isr)
+                                      int32_t min_isr, const int32_t *behind, int32_t n_behind)
 {
         struct election_replica replicas[ZNODE_MAX_REPLICAS];
         struct stop_verdict verdict, present;
@@ -457,6 +458,7 @@ static struct stop_verdict view_judge(const struct kafka_view *v, const struct k
                 replicas[i] = (struct election_replica){
                         .id = replica,
                         .assigned = !only_observes(p, replica), /* no wait brings it into the ISR */
+                        .bounced = ids_contain(behind, n_behind, replica) && !stops(v, replica, id),
                         .alive = stops(v, replica, id) || replica_is_alive(v, p, replica),
                         .draining = view_node(v, replica)->departing && !stops(v, replica, id)};
         }
@@ -558,7 +560,7 @@ void view_check(struct kafka_view *v, int32_t id, struct kafka_check *ret)
                 if (!is_at_stake(v, p, id))
                         continue;
                 min_isr = p->topic == read_only ? 1 : min_isr_to_keep(v, p, id);
-                verdict = view_judge(v, p, id, min_isr);
+                verdict = view_judge(v, p, id, min_isr, NULL, 0);
                 p->topic->worst = MAX(p->topic->worst, verdict.risk);
                 stop_check_add(&ret->sum, &(struct stop_check_item){
                                                   .topic = p->topic->name,
@@ -586,8 +588,17 @@ bool view_holds_up(const struct kafka_view *v, const struct kafka_partition *p, 
                 return false;
         min_isr = p == view_slot_partition(v) && find_read_only_topic(v, id) ? 1 : min_isr_to_keep(v, p, id);
         stop_check_add(&sum, &(struct stop_check_item){.min_isr = min_isr,
-                                                       .verdict = view_judge(v, p, id, min_isr)});
+                                                       .verdict = view_judge(v, p, id, min_isr, NULL, 0)});
         return sum.gate > 0;
+}
+
+bool view_relies_on(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
+                    const int32_t *replicas, int32_t n)
+{
+        int32_t min_isr = min_isr_to_keep(v, p, id);
+        enum stop_risk with = view_judge(v, p, id, min_isr, NULL, 0).risk;
+
+        return view_judge(v, p, id, min_isr, replicas, n).risk > MAX(with, (enum stop_risk)STOP_ONE_COPY);
 }
 
 bool view_can_lead(const struct kafka_view *v, const struct kafka_partition *p, int32_t replica, int32_t id)

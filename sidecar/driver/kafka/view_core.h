@@ -216,6 +216,10 @@ void view_check(struct kafka_view *v, int32_t id, struct kafka_check *ret);
 /* Whether @p is one of the partitions for which that stop waits. */
 bool view_holds_up(const struct kafka_view *v, const struct kafka_partition *p, int32_t id);
 
+/* Whether that stop harms the clients of @p if Kafka removes the @n @replicas from the ISR. */
+bool view_relies_on(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
+                    const int32_t *replicas, int32_t n);
+
 /* Whether @replica is in sync and responds, and so can take @p from broker @id. */
 bool view_can_lead(const struct kafka_view *v, const struct kafka_partition *p, int32_t replica, int32_t id);
 

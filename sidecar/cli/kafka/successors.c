@@ -1,0 +1,182 @@
+#include "cli/kafka/successors.h"
+
+#include <errno.h>
+
+#include "cli/kafka/partition_choice.h"
+#include "cli/kafka/zk_cluster.h"
+#include "driver/kafka/lag.h"
+#include "driver/kafka/view_core.h"
+
+#define REQUEST_MS INT64_C(5000)
+
+static int identify_by_request(struct cluster *c, bool *ret_is_kafka)
+{
+        struct api_versions_request req;
+        void *res;
+        int r;
+
+        wire_init(&api_versions_request_wire, &req);
+        r = kafka_admin_ask_controller(&c->kafka, wire_api_find(KEY_API_VERSIONS), 0, &req, NULL, &res);
+        if (r == 0)
+                *ret_is_kafka = !versions_are_stepdowns(res);
+        return r;
+}
+
+/* A user of --zookeeper may have no login for the brokers. Only Stepdown registers with these two keys. */
+static int identify_by_znode(struct cluster *c, bool *ret_is_kafka)
+{
+        cleanup_with(znode_broker_done) struct znode_broker broker = {0};
+        char host[256], path[ZNODE_PATH_SIZE], ignored[ZK_ADMIN_TEXT_SIZE];
+        struct zk_value value;
+        uint16_t port;
+        int32_t id;
+        int r = zk_cluster_controller(c->zk, &id, host, &port, ignored);
+
+        if (r == 0) {
+                znode_path_broker(id, path);
+                r = zk_admin_get(c->zk, path, &c->arena, &value);
+        }
+        if (r == 0)
+                r = znode_broker_decode(value.data, value.len, &broker);
+        /* Without a controller, the next one may be Kafka's. */
+        *ret_is_kafka = !broker.admin_endpoint && broker.min_insync_replicas == 0;
+        return r == -ENOENT ? 0 : r;
+}
+
+int successors_metadata(struct cluster *c, struct metadata_response **ret)
+{
+        bool is_kafka = true;
+        int r = c->zk ? identify_by_znode(c, &is_kafka) : identify_by_request(c, &is_kafka);
+
+        *ret = NULL;
+        return r == 0 && is_kafka ? cluster_metadata(c, NULL, ret) : r;
+}
+
+static const struct metadata_response_partition *find(const struct metadata_response *m,
+                                                      const struct znode_partition *item)
+{
+        const struct metadata_response_topic *t = cluster_topic(m, item->topic);
+
+        return t ? cluster_partition(t, item->partition) : NULL;
+}
+
+/* Appends a struct lag for each replica that may take over @l->items[@at]. */
+static int add_candidates(const struct metadata_response *m, enum leader_change change,
+                          const struct znode_partition_list *l, size_t at, struct buf *out)
+{
+        const struct znode_partition *item = &l->items[at];
+        const struct metadata_response_partition *p = find(m, item);
+        const int32_t *ids = item->replicas;
+        int32_t n = (int32_t)item->n_replicas;
+        int r = 0;
+
+        /* No running leader loses its place. The controller reports a partition that does not exist. */
+        if (!p || !cluster_is_live(m, p->leader_id) ||
+            (change == CHANGE_TO_ASSIGNED && ids_contain(ids, n, p->leader_id)))
+                return 0;
+        if (change != CHANGE_TO_ASSIGNED) {
+                ids = change == CHANGE_TO_PREFERRED ? p->replica_nodes.items : p->isr_nodes.items;
+                n = change == CHANGE_TO_PREFERRED ? MIN(p->replica_nodes.n, 1) : p->isr_nodes.n;
+        }
+        for (int32_t i = 0; r == 0 && i < n; i++) {
+                bool in_isr = ids_contain(p->isr_nodes.items, p->isr_nodes.n, ids[i]);
+                const struct lag lag = {.topic = item->topic,
+                                        .partition = item->partition,
+                                        .leader = p->leader_id,
+                                        .follower = in_isr ? ids[i] : LAG_OUTSIDER,
+                                        .index = (int32_t)at};
+
+                if (ids[i] != p->leader_id)
+                        r = buf_append(out, &lag, sizeof(lag));
+        }
+        return r;
+}
+
+static int measure(struct cluster *c, const struct metadata_response *m, struct lags *lags)
+{
+        struct lag_source from = {
+                .timeout_ms = MIN(c->o->timeout_ms, REQUEST_MS),
+                .brokers = arena_alloc(&c->arena, (size_t)m->brokers.n + 1, sizeof(*from.brokers))};
+        int r = from.brokers ? kafka_admin_open_pool(&c->kafka) : -ENOMEM;
+
+        for (int32_t i = 0; r == 0 && i < m->brokers.n; i++) {
+                const struct metadata_response_broker *b = &m->brokers.items[i];
+                const char *host =
+                        b->host.len > 0 ? arena_strndup(&c->arena, b->host.data, (size_t)b->host.len) : NULL;
+
+                if (host)
+                        from.brokers[from.n_brokers++] =
+                                (struct lag_broker){b->node_id, host, (uint16_t)b->port};
+        }
+        from.pool = c->kafka.pool;
+        return r < 0 ? r : lag_measure(&from, lags);
+}
+
+int successors_split(struct cluster *c, const struct metadata_response *m, enum leader_change change,
+                     const struct znode_partition_list *l, struct successors *ret)
+{
+        struct znode_partition *items = arena_alloc(&c->arena, 2 * l->n + 1, sizeof(*items));
+        cleanup_with(buf_donep) struct buf candidates = {0};
+        struct lags lags;
+        int r = items ? 0 : -ENOMEM;
+
+        for (size_t i = 0; r == 0 && i < l->n; i++)
+                r = add_candidates(m, change, l, i, &candidates);
+        lags = (struct lags){(void *)candidates.data, candidates.len / sizeof(struct lag)};
+        if (r == 0 && lags.n > 0)
+                r = measure(c, m, &lags);
+        if (r != 0)
+                return r;
+        *ret = (struct successors){.ready.items = items, .behind.items = items + l->n};
+        for (size_t i = 0, at = 0; i < l->n; i++) {
+                struct znode_partition_list *to = &ret->ready;
+
+                for (; at < lags.n && (size_t)lags.items[at].index == i; at++)
+                        to = &ret->behind;
+                to->items[to->n++] = l->items[i];
+        }
+        return 0;
+}
+
+static int require(struct cluster *c, const struct metadata_response *m, enum leader_change change,
+                   const struct znode_partition_list *l)
+{
+        struct successors s;
+        int r = successors_split(c, m, change, l, &s);
+
+        if (r != 0 || s.behind.n == 0)
+                return r;
+        (void)snprintf(c->error, sizeof(c->error), "partition [%.249s,%d]: " SUCCESSOR_BEHIND,
+                       s.behind.items->topic, s.behind.items->partition);
+        return -EBUSY;
+}
+
+int successors_require(struct cluster *c, enum leader_change change, const struct znode_partition_list *l)
+{
+        struct metadata_response *m;
+        int r = successors_metadata(c, &m);
+
+        return r < 0 || !m ? r : require(c, m, change, l);
+}
+
+int successors_require_of(struct cluster *c, int32_t broker)
+{
+        cleanup_with(znode_partitions_done) struct znode_partition_list all = {0};
+        struct znode_partition_list led = {0};
+        struct metadata_response *m;
+        int r = successors_metadata(c, &m);
+
+        if (r < 0 || !m)
+                return r;
+        if (partitions_choose(m, NULL, -1, &all) == 0)
+                led.items = arena_alloc(&c->arena, all.n + 1, sizeof(*led.items));
+        if (!led.items)
+                return -ENOMEM;
+        for (size_t i = 0; i < all.n; i++) {
+                const struct metadata_response_partition *p = find(m, &all.items[i]);
+
+                if (p && p->leader_id == broker)
+                        led.items[led.n++] = all.items[i];
+        }
+        return require(c, m, CHANGE_TO_FOLLOWER, &led);
+}

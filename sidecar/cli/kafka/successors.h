@@ -1,0 +1,35 @@
+/* The guard of every subcommand that can move a leader of Apache Kafka, which elects any member of the ISR.
+ * driver/kafka/lag_core.h defines "caught up". Main thread; errors are those of cluster_fail(). */
+#pragma once
+
+#include "cli/kafka/cluster.h"
+
+#define SUCCESSOR_BEHIND                                                                                     \
+        "the next leader is not known to have all records; retry when the replicas have caught up"
+
+/* A request, by the replicas that it lets Kafka elect. */
+enum leader_change {
+        CHANGE_TO_PREFERRED,
+        CHANGE_TO_ASSIGNED, /* any of the partition's `replicas` in the list, unless its leader is among them
+                             */
+        CHANGE_TO_FOLLOWER, /* any other member of the ISR */
+};
+
+/* Fresh metadata for successors_split(). NULL if the controller is a Stepdown broker, which hands the records
+ * over itself. */
+int successors_metadata(struct cluster *c, struct metadata_response **ret) must_check;
+
+/* Both lists are sorted, live in the cluster's arena, and borrow their topics and replicas. */
+struct successors {
+        struct znode_partition_list ready;  /* the request may name these */
+        struct znode_partition_list behind; /* a replica that may be elected is not known to be caught up */
+};
+/* Reads the log ends for the sorted list @l. Send the request immediately afterwards. */
+int successors_split(struct cluster *c, const struct metadata_response *m, enum leader_change change,
+                     const struct znode_partition_list *l, struct successors *ret) must_check;
+
+/* For a request that cannot leave partitions out: -EBUSY with a message if one is behind. */
+int successors_require(struct cluster *c, enum leader_change change, const struct znode_partition_list *l)
+        must_check;
+/* The same for all partitions that @broker leads. */
+int successors_require_of(struct cluster *c, int32_t broker) must_check;

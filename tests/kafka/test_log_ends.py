@@ -1,0 +1,83 @@
+"""The sidecar, the gate and the commands before a fake Kafka whose in-sync replicas have different log ends."""
+
+import itertools
+import json
+import subprocess
+import unittest
+
+import cluster as c
+from large_fleet import LargeFleet
+
+
+class LogEnds(unittest.TestCase):
+    def setUp(self):
+        self.fleet = self.enterContext(LargeFleet(4, 0, 0))
+        self.kafka = self.fleet.kafka
+        self.kafka.add_topic("t", [(1, 2, 3)])
+        self.set_ends(100, 100, 60)
+
+    def set_ends(self, *ends):
+        self.kafka.log_ends = {broker: (lambda end=end: end) for broker, end in enumerate(ends, 1)}
+
+    def cause(self, broker):
+        return json.loads(self.fleet.run(broker, "check", broker, "--json").stdout)["ruling_cause"]
+
+    def force(self):
+        return json.loads(self.fleet.run(1, "drain", "--wait", "--before-stop", "--force", "--reason", "test",
+                                         "--json").stdout)
+
+    def command(self, *arguments):
+        return subprocess.run([self.fleet.build / "broker/cli/stepdown", *arguments, "--bootstrap",
+                               f"127.0.0.1:{self.kafka.ports[1]}"], capture_output=True, timeout=120, check=False)
+
+    def test_a_check_predicts_the_waits(self):
+        self.assertEqual([self.cause(broker) for broker in (1, 2, 3)], ["unreplicated", "spare_behind", None])
+
+    def test_followers_that_keep_up_with_steady_writes_are_caught_up(self):
+        self.kafka.log_ends = dict.fromkeys((1, 2, 3), itertools.count().__next__)
+        self.assertIsNone(self.cause(1))
+
+    def test_a_forced_stop_counts_the_records(self):
+        record = self.force()
+        self.assertEqual((record["gap"], record["records_at_risk"]), ("records_at_risk", 40))
+
+    def test_the_number_is_unknown_while_writes_continue(self):
+        self.kafka.log_ends[1] = itertools.count(100).__next__
+        record = self.force()
+        self.assertEqual((record["gap"], record["records_at_risk"]), ("records_at_risk", None))
+
+    def test_an_unknown_log_end_is_not_zero(self):
+        self.set_ends(-1, 100, 100)
+        self.assertEqual(self.cause(1), "unreplicated")
+        record = self.force()
+        self.assertEqual((record["gap"], record["records_at_risk"]), ("records_at_risk", None))
+
+    def test_the_gate_holds_a_leader_until_its_followers_have_the_records(self):
+        _, evict = self.fleet.gate()
+        self.assertFalse(c.wait_for("the gate names them", lambda: "40 records" in str(r := evict(1)) and r)["allowed"])
+        self.set_ends(100, 100, 100)
+        c.wait_for("the eviction is admitted", lambda: evict(1)["allowed"], interval=0.5)
+
+    def test_a_broker_is_back_only_with_the_records(self):
+        self.assertFalse(json.loads(self.fleet.run(3, "broker", 3, "--json").stdout)["caught_up"])
+        self.set_ends(100, 100, 100)
+        self.assertTrue(json.loads(self.fleet.run(3, "broker", 3, "--json").stdout)["caught_up"])
+
+    def test_no_election_is_requested_for_a_replica_that_may_join_the_isr_without_the_records(self):
+        self.kafka.set_lagging(1)
+        self.assertEqual(self.command("preferred-election").returncode, 75)
+        self.assertEqual(self.kafka.requests["ElectLeaders"], 0)
+
+    def test_no_controlled_shutdown_is_requested(self):
+        self.assertEqual(self.command("shutdown-broker", "--broker", "1").returncode, 75)
+
+    def test_a_reassignment_removes_the_leader_only_in_favour_of_replicas_that_are_caught_up(self):
+        plan = self.fleet.dir / "plan.json"
+        for replicas, requests in ([2, 3], 0), ([2, 4], 0), ([2], 1), ([3, 4, 1], 1):
+            plan.write_text(json.dumps({"partitions": [{"topic": "t", "partition": 0, "replicas": replicas}]}))
+            self.command("reassign", "--execute", "--reassignment-json-file", plan)
+            self.assertEqual(self.kafka.requests.pop("AlterPartitionReassignments", 0), requests, replicas)
+
+
+if __name__ == "__main__":
+    unittest.main()
