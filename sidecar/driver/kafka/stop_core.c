@@ -476,6 +476,34 @@ static int fall_back(struct step *s, enum step_action failed)
         return step_commit(s, error);
 }
 
+/* A failover can return a partition that this drain has reordered already. A late batch is reverted to its
+ * previous orders, so those must be the original ones. */
+static int recall_originals(struct step *s)
+{
+        struct order_batch *b = s->batch;
+        const int32_t **originals;
+        bool may_repeat = false;
+        int r;
+
+        for (const struct replica_order *o = b->orders; o < b->orders + b->n_orders; o++)
+                may_repeat |= o->before[o->n - 1] == s->broker;
+        if (!s->slot->has_orders || !may_repeat)
+                return GO_ON;
+        r = step_require(s, STEP_READ_ORDERS);
+        if (r != GO_ON)
+                return r;
+        originals = arena_alloc(s->arena, (size_t)s->view->n_partitions, sizeof(*originals));
+        if (!originals)
+                return -ENOMEM;
+        orders_find_originals(s->view, s->saved, s->n_saved, originals);
+        for (struct replica_order *o = b->orders; o < b->orders + b->n_orders; o++) {
+                const struct kafka_partition *p = view_partition(s->view, wire_str(o->topic), o->partition);
+
+                o->before = originals[p - s->view->partitions] ?: o->before;
+        }
+        return GO_ON;
+}
+
 /* Saves the orders of the next batch. GO_ON if nothing can move. */
 static int begin_batch(struct step *s, struct slot_drain *h)
 {
@@ -501,6 +529,9 @@ static int begin_batch(struct step *s, struct slot_drain *h)
         /* The view is older than that restoration, so the batch would save the other broker's changes. */
         if (s->did[STEP_RESTORE])
                 return step_reply(s, state_reply(STATE_DRAINING));
+        r = recall_originals(s);
+        if (r != GO_ON)
+                return r;
         if (!slot->has_orders && s->batch->n_orders > 0) {
                 slot->has_orders = true;
                 slot->orders_broker = s->broker;
