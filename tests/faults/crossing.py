@@ -371,7 +371,8 @@ class Crossing:
             self.cast()
             self.clients = clients = Witnesses(self.history, self.brokers, self.create_topics())
             stack.callback(clients.close)
-            clients.repeat(0.2, clients.offer, 1)
+            if self.rig.has_handover:
+                clients.repeat(0.2, clients.offer, 1)
             clients.repeat(0.5, clients.offer, judge.ALL)
             clients.repeat(0.7, clients.observe)
             c.wait_for("the topics are known", lambda: self.history.views)

@@ -38,6 +38,7 @@ class Ensemble(EnsembleCluster, network.NamespacedCluster):
 
 class Rig:
     patience_s = 45  # longer than any timer that a sound cluster waits for
+    has_handover = True  # without one, an election can lose acks=1 records in flight, so only bursts use that
 
     @staticmethod
     @contextlib.contextmanager

@@ -78,7 +78,7 @@ COVERAGE = {
         unit("broker/* fuzz/settings") + cluster("basics early_clients lifecycle linger sessions unregistered"),
     "sidecar/driver/kafka/stall_* sidecar/driver/kafka/eligible.c sidecar/driver/kafka/slot_repair_* */*exit*_core.*":
         jobs("kafka-all", "exits"),
-    "sidecar/*/own_* sidecar/host/activity.* sidecar/*/known_brokers.c sidecar/*/unreplicated.c":
+    "sidecar/*/own_* sidecar/host/activity.* sidecar/*/known_brokers.c sidecar/*/lag.c":
         jobs("kafka-all", "witnesses"),
     "sidecar/driver/kafka/*": ["kafka", "sim", *unit("sidecar/kafka_* sidecar/slot_record fuzz/kafka_driver")],
     "sidecar/core/* broker/stop/* tests/scenarios/*": ["sim", *unit("scenarios/*")],
