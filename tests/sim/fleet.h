@@ -139,6 +139,7 @@ struct fleet {
         struct fake_state *state;
         int64_t now_ms, outage_until_ms;
         int64_t changed_ms; /* the last change that a waiter could take for progress */
+        int64_t quorum_ms;  /* when the cluster last lost or regained its controller */
         bool has_controller;
         bool has_broker; /* one that responds */
         bool writable;   /* the slot */

@@ -343,9 +343,11 @@ static void check_limits(const struct member *m)
         expect(m, since(fleet.changed_ms) < 4 * LEASE_MS, "a wait never ends");
         if (m->node->up)
                 return;
-        /* Exception: only the quorum can tell that a voter is dead, and it may merely lag. */
+        /* Exception: only the quorum can tell that a voter is dead, and it may merely lag. A quorum that
+         * comes and goes interrupts the evidence each time. */
         if (m->node->voter)
-                expect(m, silent_ms <= NO_CONTROLLER_MS + SILENT_MS + 2 * SLACK_MS,
+                expect(m,
+                       MIN(silent_ms, since(fleet.quorum_ms)) <= NO_CONTROLLER_MS + SILENT_MS + 2 * SLACK_MS,
                        "a dead or hung voter waits");
         else if (m->hung)
                 expect(m, silent_ms <= SILENT_MS + SLACK_MS, "a hung broker waits");

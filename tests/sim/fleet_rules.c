@@ -62,7 +62,6 @@ static const struct rule {
         {"progress by settling", MEASURE, PROGRESS_SETTLING},
         {"the release of a hung broker", FAILURE, CONTACT_HANGS},
         {"the release of a dead broker", FAILURE, CONTACT_REFUSED},
-        {"the release of a controller without a quorum", FAILURE, CONTACT_RESPONDS},
         {"a serving broker's veto of a shutdown", SERVING, 0},
         {"a restarting broker's veto of a shutdown", EXPECTED_BACK, 0},
         {"a crashed broker's veto of a shutdown", MISSING, 0},

@@ -30,6 +30,8 @@ static void update_services(void)
         fleet.writable = fleet.kafka ? fake_slot_is_writable(k) && !k->slot_unusable : fleet.has_controller;
         fleet.records = fleet.has_controller && fleet.writable;
         fleet.obscured = k->settings_unknown || k->quorum_without_times;
+        if (had_controller != fleet.has_controller)
+                fleet.quorum_ms = fleet.now_ms;
         if (had_controller != fleet.has_controller || recorded != fleet.records)
                 fleet.changed_ms = MAX(fleet.changed_ms, fleet.now_ms);
 }
