@@ -124,7 +124,8 @@ void partition_take_effects(struct partition *p, const struct leader_effects *e,
         ret->settled |= e->start_moved;
         ret->propose |= e->propose;
         ret->retry_isr |= e->retry;
-        ret->flush |= leader_awaits_lone_sync(&p->leader);
+        ret->flush_later = leader_awaits_lone_sync(&p->leader);
+        ret->flush |= ret->flush_later && p->hw < p->leader.durable_end;
 }
 
 /* --- life --- */
@@ -698,6 +699,7 @@ int partition_flush(struct partition *p, struct partition_effects *ret)
                 leader_on_sync(&p->leader, partition_log_recovery_point(log), clock_mono_ms(), &e);
                 partition_take_effects(p, &e, ret);
                 /* What came meanwhile, or was missed because of an error that passes. */
+                ret->flush_later &= r == 0;
                 ret->flush = r == 0 && (ret->flush || partition_log_flush_due(log, clock_real_ms()));
         }
         ret->settled = true;

@@ -107,6 +107,7 @@ struct partition {
         int64_t suspect_end_offset;   /* transactions that began before it are suspect (txn_guard.h) */
         uint32_t coordinator_changes; /* the manager's count when that was last set for a change */
 
+        bool flush_is_awaited;  /* which queue has flush_node; under the same lock */
         _Atomic bool flushes;   /* the topic asks for syncs */
         struct list flush_node; /* replica manager's flush_lock */
         struct list isr_node;   /* replica manager's isr_lock */
@@ -128,9 +129,10 @@ struct partition_effects {
         bool appended; /* check the fetch key */
         bool settled;  /* a follower's log begins later, ours is synced, or a successor has fetched: check the
                           produce key */
-        bool flush;    /* sync the log soon */
-        bool propose;  /* send the ISR proposal */
-        bool retry_isr; /* send it again after a pause */
+        bool flush_later; /* as the next, but no write waits for it */
+        bool flush;       /* sync the log soon */
+        bool propose;     /* send the ISR proposal */
+        bool retry_isr;   /* send it again after a pause */
 };
 
 /* @hw: from the checkpoint, bounded by the log (KAFKA-539). One reference for the caller. */

@@ -87,6 +87,7 @@ struct replica_manager {
 
         pthread_mutex_t flush_lock; /* partitions (a reference each) whose logs are to be synced */
         struct list flush_ready;
+        struct list flush_later; /* the same, but no write waits for these */
         bool flush_task_posted;
         struct loop_task flush_task;
         atomic_bool any_flushes; /* some topic asks for them */
@@ -161,7 +162,7 @@ int64_t replica_stalled_ms(struct replica_manager *m, int64_t now_ms);
 int replica_on_cleaner(struct loop *l, void *userdata); /* [cleaner thread] */
 
 /* --- replica_flush.c --- */
-void replica_flush_queue(struct replica_manager *m, struct partition *p);
+void replica_flush_queue(struct replica_manager *m, struct partition *p, bool is_awaited);
 void replica_flush_expect(struct replica_manager *m); /* some topic asks for syncs by time */
 void replica_flush_now(struct replica_manager *m, struct partition *p); /* long */
 void replica_flush_on_task(void *userdata);                             /* [flusher thread] */

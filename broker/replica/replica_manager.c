@@ -56,8 +56,8 @@ void replica_perform_later(struct replica_manager *m, struct partition *p, const
                 (void)purgatory_check_later(&p->fetch_key, later);
         if (e->propose || e->retry_isr)
                 replica_isr_queue(m, p, !e->propose);
-        if (e->flush)
-                replica_flush_queue(m, p);
+        if (e->flush || e->flush_later)
+                replica_flush_queue(m, p, e->flush);
 }
 
 void replica_perform(struct replica_manager *m, struct partition *p, const struct partition_effects *e)
@@ -433,6 +433,7 @@ int replica_manager_new(const struct replica_options *o, const struct replica_op
         list_init(&m->isr_ready);
         list_init(&m->isr_delayed);
         list_init(&m->flush_ready);
+        list_init(&m->flush_later);
         m->flush_task = (struct loop_task){.fn = replica_flush_on_task, .userdata = m};
         m->isr_task = (struct loop_task){.fn = replica_isr_on_task, .userdata = m};
         (void)pthread_rwlock_init(&m->map_lock, NULL); /* neither fails on Linux: no resources are taken */
