@@ -97,7 +97,7 @@ struct queue_report slot_report_queue(const struct controller *c, struct znode_s
 bool slot_follow_brokers(const struct controller *c, struct znode_slot *s, const struct slot_peer *peers,
                          size_t n_peers, const struct slot_now *now);
 /* Whether @b may stop beside the slot's holder: it has stepped down and is in no ISR of a replicated
- * partition, so its stop takes nothing away. */
+ * partition, so its stop takes nothing away. Or it is stuck, and the holder waits for replicas. */
 bool slot_is_not_needed(const struct controller *c, const struct ctx_broker *b);
 void slot_settle_soon(struct controller *c);
 /* The holder counts the forced moves of its drain, so that the next controller knows them too. */

@@ -10,7 +10,7 @@
 
 #include "base/slog.h"
 #include "controller/drain/drain_history.h"
-#include "controller/drain/drains.h"
+#include "controller/drain/drain_internal.h"
 
 #define PING_MS   1000
 #define SILENT_MS 2000
@@ -72,8 +72,20 @@ static struct slot_peer describe_holder(const struct controller *c, const struct
                                   .stepped_down = b->health.stepped_down};
 }
 
+static bool holder_awaits_replicas(const struct controller *c)
+{
+        map_for_each (struct ctx_broker, b, c->ctx.brokers)
+                if (b->drain && b->drain->needed > 0)
+                        return true;
+        return false;
+}
+
 bool slot_is_not_needed(const struct controller *c, const struct ctx_broker *b)
 {
+        /* The holder cannot stop before this broker's restart has cured it. The safety check still applies.
+         */
+        if (b->stuck && holder_awaits_replicas(c))
+                return true;
         for (size_t i = 0; b->health.stepped_down && i < b->n_hosted; i++) {
                 const struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
 

@@ -49,6 +49,7 @@ struct fake_broker {
         struct map *roles; /* "topic/partition" -> role */
         struct held *held;
         bool full, serving_held;
+        _Atomic bool stuck;
 };
 
 static _Atomic int64_t sequence;
@@ -199,6 +200,7 @@ static void take_um(struct fake_broker *b, struct net_request *q, const struct w
         assert_int_equal(h->api_version, 8);
         assert_int_equal(wire_decode(&update_metadata_request_wire, h->api_version, data, len, a, &req), 0);
         wire_init(&update_metadata_response_wire, &res);
+        res.followers_stuck = b->stuck;
         res.error_code = gate(b, req.controller_epoch, req.broker_epoch);
         for (int32_t i = 0; res.error_code == 0 && i < req.topic_states.n; i++)
                 for (int32_t k = 0; k < req.topic_states.items[i].partition_states.n; k++) {
@@ -545,4 +547,9 @@ int fake_broker_n_led(struct fake_broker *b)
                 n += ((struct role *)role)->leader == b->id;
         (void)pthread_mutex_unlock(&b->lock);
         return n;
+}
+
+void fake_broker_report_stuck(struct fake_broker *b)
+{
+        b->stuck = true;
 }

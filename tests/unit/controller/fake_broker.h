@@ -50,3 +50,4 @@ bool fake_broker_leads(struct fake_broker *b, const char *topic, int32_t partiti
 bool fake_broker_fetches(struct fake_broker *b, const char *topic, int32_t partition);
 bool fake_broker_has(struct fake_broker *b, const char *topic, int32_t partition);
 int fake_broker_n_led(struct fake_broker *b);
+void fake_broker_report_stuck(struct fake_broker *b); /* in its responses from now on */

@@ -682,9 +682,30 @@ static void who_was_drained_before_a_cluster_stop_follows_again_when_it_is_undon
 #define TEST(name)     cmocka_unit_test_setup_teardown(name, setup, zk_faults_teardown)
 #define TEST_TWO(name) cmocka_unit_test_setup_teardown(name, setup_two_in_sync, zk_faults_teardown)
 
+static void a_stuck_broker_may_restart_beside_the_holder_that_waits_for_it(void **state)
+{
+        const int32_t ids[] = {1, 2, 3};
+
+        (void)state;
+        topic("t", 1, 3, ids);
+        fixture_gate = true;
+        drain_start(c, 2, -1, "two", &seen);
+        drain_wait(c, 2, DRAIN_DRAINED, &seen);
+        assert_int_equal(leader_proposes(c, "t", ids, 1), KAFKA_NONE);
+        drain_wait(c, 2, DRAIN_INCOMPLETE, &seen);
+        rejoin("t", 0, 2);
+        drain_start(c, 3, -1, "three", &seen);
+        assert_int_equal(seen.error, KAFKA_OPERATION_NOT_ATTEMPTED);
+        fake_broker_report_stuck(c->nodes[3].broker);
+        drain_start_granted(c, 3, "three", &seen);
+        drain_get(c, 2, &seen);
+        assert_int_equal(seen.status.ruling.decision, RULING_WAIT);
+}
+
 int main(int argc, char **argv)
 {
         const struct CMUnitTest tests[] = {
+                TEST_TWO(a_stuck_broker_may_restart_beside_the_holder_that_waits_for_it),
                 TEST(a_second_broker_is_told_who_holds_the_slot_and_until_when),
                 TEST(controlled_shutdown_waits_its_time_and_names_the_holder),
                 TEST(the_slot_is_kept_while_the_broker_is_down_and_until_it_is_in_sync),
