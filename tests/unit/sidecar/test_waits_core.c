@@ -70,14 +70,15 @@ static int passes_at(struct attempt first)
 }
 #define PASSES_AT(...) passes_at((struct attempt){__VA_ARGS__})
 
-static void without_a_controller_only_a_serving_broker_waits(void **state)
+static void without_a_controller_only_a_fenced_broker_goes(void **state)
 {
         (void)state;
         cluster.common.freshness = DOC_NO_CONTROLLER;
         assert_int_equal(PASSES_AT(.pod = "k-broker-0"), -1);
         assert_int_equal(PASSES_AT(.pod = "k-without-an-id"), -1);
         assert_int_equal(PASSES_AT(.pod = "k-controller-2"), 40);
-        assert_int_equal(PASSES_AT(.pod = "k-controller-3"), 40);
+        /* No partition names it, so it may be a voter of a quorum that only the brokers cannot reach. */
+        assert_int_equal(PASSES_AT(.pod = "k-controller-3"), -1);
         members[1].silent = true; /* it only rejects the login */
         assert_int_equal(PASSES_AT(.pod = "k-broker-0"), -1);
         members[1].unresponsive = true;
@@ -319,7 +320,7 @@ static void the_gate_stays_only_while_a_kafka_pod_delays_the_same_drain(void **s
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                TEST(without_a_controller_only_a_serving_broker_waits),
+                TEST(without_a_controller_only_a_fenced_broker_goes),
                 TEST(the_only_controller_leaves_its_node_after_the_brokers),
                 TEST(a_pod_is_as_ready_as_its_kafka_container),
                 TEST(a_stop_that_has_been_safe_for_long_waits_anew),
