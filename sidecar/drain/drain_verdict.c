@@ -70,7 +70,7 @@ void drain_status_explain(struct drain_status *s, const struct drain *d, bool ha
         else if ((s->state == DRAIN_DRAINED || s->state == DRAIN_CLEARED) && s->ruling.gap != GAP_NONE)
                 text_copy(s->message, sizeof(s->message), stop_gap_text(s->ruling.gap));
         else if (s->why == DRAIN_WHY_SINGLE)
-                text_copy(s->message, sizeof(s->message), drain_why_text(s->why));
+                text_copy(s->message, sizeof(s->message), drain_why_text(DRAIN_WHY_SINGLE));
         else if (s->why == DRAIN_WHY_NONE || s->state == DRAIN_WAITING || s->state == DRAIN_WAITING_SAFE)
                 s->message[0] = '\0';
         else if (s->message[0] == '\0' ||

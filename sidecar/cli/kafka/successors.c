@@ -106,7 +106,7 @@ static int measure(struct cluster *c, const struct metadata_response *m, struct 
 
                 if (host)
                         from.brokers[from.n_brokers++] =
-                                (struct lag_broker){b->node_id, host, (uint16_t)b->port};
+                                (struct lag_broker){host, b->node_id, (uint16_t)b->port};
         }
         from.pool = c->kafka.pool;
         return r < 0 ? r : lag_measure(&from, lags);

@@ -14,7 +14,7 @@ static int measure(struct kafka *k, struct lags *lags)
                 const struct kpool_call at = kafka_call(k, n, KEY_LIST_OFFSETS, NULL, NULL);
 
                 if (node_responds(n))
-                        brokers[from.n_brokers++] = (struct lag_broker){n->id, at.host, at.port};
+                        brokers[from.n_brokers++] = (struct lag_broker){at.host, n->id, at.port};
         }
         return lag_measure(&from, lags);
 }

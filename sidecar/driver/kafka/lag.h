@@ -6,8 +6,8 @@
 #include "driver/kafka/lag_core.h"
 
 struct lag_broker {
-        int32_t id;
         const char *host;
+        int32_t id;
         uint16_t port;
 };
 
