@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "base/thread.h"
 #include "replica/partition_internal.h"
 
 #define TICK_MS 1000
@@ -104,7 +105,7 @@ static bool flush_batch(struct replica_manager *m)
         size_t n = take_batch(m, jobs);
 
         for (size_t i = 1; i < n; i++)
-                jobs[i].has_thread = pthread_create(&jobs[i].thread, NULL, run_job, &jobs[i]) == 0;
+                jobs[i].has_thread = thread_start(NULL, run_job, &jobs[i], &jobs[i].thread) == 0;
         for (size_t i = 0; i < n; i++) {
                 if (jobs[i].has_thread)
                         (void)pthread_join(jobs[i].thread, NULL);
