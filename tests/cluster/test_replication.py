@@ -177,7 +177,7 @@ class Replication(ClusterCase):
     def test_a_cancellation_keeps_the_replica_that_the_minimum_isr_needs(self):
         self.place("needed", [[1, 2]], min_isr=2)
         self.place("control", [[1, 2]], min_isr=1)
-        self.drain(4)  # so that it joins no ISR, and the moves stay in progress
+        self.drain(4)  # so that the moves stay in progress, also while the minimum ISR calls it back
         self.addCleanup(self.undo, 4)
         self.wait_drained(4)
         self.cluster[2].kill(missed=True)
@@ -188,7 +188,8 @@ class Replication(ClusterCase):
             c.wait_for("the new replica is in sync", lambda t=topic: 3 in self.cluster.partitions(t)[0]["isr"])
             self.ok("reassign", "--manual-assignment-json-file", plan, "--cancel")
         c.wait_for("the later cancellation is complete", lambda: self.replicas("control") == {0: [1, 2]})
-        self.assertEqual(sorted(self.cluster.partitions("needed")[0]["isr"]), [1, 3])
+        c.wait_for("broker 4 is not needed", lambda: sorted(self.cluster.partitions("needed")[0]["isr"]) == [1, 3])
+        self.assertEqual(sorted(self.replicas("needed")[0]), [1, 2, 3, 4])
         self.cluster[2].start()
         self.wait_replicas("needed", {0: [1, 2]})
         for topic in ("needed", "control"):

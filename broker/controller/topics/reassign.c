@@ -8,7 +8,7 @@
  *   over      --> the topic's znode names the target alone
  *
  * A cancellation is a reassignment to the origin, which does not wait for replicas that were out of sync
- * before, unless min.insync.replicas needs them. A draining broker gets into no ISR, so a reassignment
+ * before, unless min.insync.replicas needs them. A draining broker stays in no ISR, so a reassignment
  * towards it waits (D7); deletion of the topic ends it. */
 #include <errno.h>
 #include <stdio.h>
@@ -127,9 +127,16 @@ static bool target_can_lead(const struct ctx_partition *p)
 
 static bool target_in_sync(const struct ctx_partition *p)
 {
-        for (uint16_t i = 0; i < p->n_slots; i++)
-                if (!p->slots[i].removing && !ctx_in_isr(p, p->slots[i].broker_id))
+        for (uint16_t i = 0; i < p->n_slots; i++) {
+                const struct ctx_slot *s = &p->slots[i];
+                /* A draining broker is in the ISR only while min.insync.replicas needs it, and then leaves
+                 * again. */
+                bool is_recalled =
+                        s->adding && !standing_allows(conditions_of_slot(p, s), USE_JOINS_ISR, IS_SICK);
+
+                if (!s->removing && (is_recalled || !ctx_in_isr(p, s->broker_id)))
                         return false;
+        }
         return true;
 }
 
