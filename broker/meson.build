@@ -1,12 +1,11 @@
 # One file a line: two changes that add one each do not meet.
 broker_lib = static_library('broker', files(
-        'config/broker_configs.c',
         'config/config.c',
         'config/config_resolve.c',
         'config/kafka_keys.c',
+        'config/layered.c',
         'config/listeners.c',
         'config/settings.c',
-        'config/topic_configs.c',
         'server/ask_controller.c',
         'server/blocking.c',
         'server/census.c',

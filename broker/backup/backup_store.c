@@ -48,7 +48,7 @@ static int note_znode(json_t *znodes, const char *path, const struct zk_value *v
                        : 0;
 }
 
-static int read_tree(struct zk_admin *z, struct record_cache *cache, const char *parent, int depth,
+static int read_tree(struct zk_admin *z, const struct mirror_core *cache, const char *parent, int depth,
                      json_t *znodes)
 {
         cleanup_with(arena_donep) struct arena a = {0};
@@ -68,37 +68,31 @@ static int read_tree(struct zk_admin *z, struct record_cache *cache, const char 
         return r;
 }
 
-static int read_deleting(struct zk_admin *z, json_t *deleting)
+int backup_read_znodes(struct zk_admin *z, const struct mirror_core *cache, struct backup *b)
+{
+        int r = 0;
+
+        json_decref(b->znodes);
+        b->znodes = json_object();
+        for (const struct backup_root *root = backup_roots; b->znodes && r == 0 && root->path; root++)
+                r = read_tree(z, cache, root->path, root->depth, b->znodes);
+        return b->znodes ? r : -ENOMEM;
+}
+
+int backup_read_deleting(struct zk_admin *z, struct backup *b)
 {
         cleanup_with(arena_donep) struct arena a = {0};
         char **topics = NULL;
         size_t n = 0;
         int r = zk_admin_children(z, ZNODE_DELETE_TOPICS, &a, &topics, &n);
 
+        json_decref(b->deleting);
+        b->deleting = json_object();
         for (size_t i = 0; r == 0 && i < n; i++)
                 if (znode_text_valid(topics[i], strlen(topics[i])) &&
-                    json_object_set_new(deleting, topics[i], json_string("")) < 0)
+                    json_object_set_new(b->deleting, topics[i], json_string("")) < 0)
                         r = -ENOMEM;
         return r == -ENOENT || r == -EPERM ? 0 : r;
-}
-
-/* The requests come last, so that none applies to a topic that was created again after it. */
-int backup_read_content(struct zk_admin *z, struct record_cache *cache, struct backup *b)
-{
-        json_auto_t *znodes = json_object(), *deleting = json_object();
-        int r = znodes && deleting ? 0 : -ENOMEM;
-
-        for (const struct backup_root *root = backup_roots; r == 0 && root->path; root++)
-                r = read_tree(z, cache, root->path, root->depth, znodes);
-        if (r == 0)
-                r = read_deleting(z, deleting);
-        if (r < 0)
-                return r;
-        json_decref(b->znodes);
-        json_decref(b->deleting);
-        b->znodes = TAKE_PTR(znodes);
-        b->deleting = TAKE_PTR(deleting);
-        return 0;
 }
 
 int backup_read_counters(struct zk_admin *z, struct backup *b)
@@ -126,7 +120,7 @@ int backup_read_marks(struct zk_admin *z, struct backup_marks *m)
         json_auto_t *lineage = NULL;
         json_t *recent;
         struct zk_value v[2] = {0};
-        int r = zk_admin_sync(z) ?: zk_admin_get_all(z, paths, 2, &a, v);
+        int r = zk_admin_get_all(z, paths, 2, &a, v);
 
         if (r < 0)
                 return r;

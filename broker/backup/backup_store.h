@@ -10,9 +10,8 @@
 #pragma once
 
 #include "backup/backup_core.h"
-#include "security/record_cache.h"
+#include "mirror/mirror_core.h"
 
-#define ZNODE_RECOVERY      "/stepdown/recovery"
 #define BACKUP_FOREIGN_FILE BACKUP_FILE ".foreign"
 
 /* From the log directory @dir. -ENOENT, the errors of backup_parse(), and those of the disk. */
@@ -20,8 +19,11 @@ int backup_load(const char *dir, struct backup *ret) must_check;
 /* Renames it to BACKUP_FOREIGN_FILE. The errors are those of the disk. */
 int backup_set_aside(const char *dir) must_check;
 
-/* Replaces `znodes` and `deleting`. @cache may be NULL. */
-int backup_read_content(struct zk_admin *z, struct record_cache *cache, struct backup *b) must_check;
+/* Replaces `znodes`, also on failure. With a @cache, it does not use @z or block. */
+int backup_read_znodes(struct zk_admin *z, const struct mirror_core *cache, struct backup *b) must_check;
+/* Replaces `deleting`. Call it last, so that no request applies to a topic that was created again after it.
+ */
+int backup_read_deleting(struct zk_admin *z, struct backup *b) must_check;
 /* Raises `controller_epoch` and `producer_id` to ZooKeeper's values. */
 int backup_read_counters(struct zk_admin *z, struct backup *b) must_check;
 /* Replaces *@m, which starts zeroed. Current as of the call, as are all later reads. */

@@ -1,6 +1,3 @@
-/* A watch on each znode would make the C client exceed ZooKeeper's packet limit when it reconnects. So the
- * keeper watches the notification directories, and reads what has changed when one of them or an
- * assignment changes. */
 #include "backup/keeper.h"
 
 #include <errno.h>
@@ -21,9 +18,6 @@
 #define MAX_RACES       100 /* for the lineage, in one pass; another broker has won each */
 #define RUN_THE_COMMAND "run stepdown recover-metadata with every broker's log directories"
 
-static const char *const feed_paths[] = {ZNODE_TOPICS,      ZNODE_CONFIG_CHANGES,       ZNODE_DELETE_TOPICS,
-                                         ZNODE_ACL_CHANGES, ZNODE_ACL_EXTENDED_CHANGES, ZNODE_RECOVERY};
-
 struct keeper {
         struct keeper_options o;
         struct loop *loop;
@@ -38,14 +32,9 @@ struct keeper {
 
         /* On the keeper's thread. */
         struct zk_admin *admin;
-        struct loop_timer *timer, *expiry_timer;
-        struct record_cache cache;
-        uint64_t cached_assignments; /* the version up to which the cache has forgotten reassigned topics */
-        struct feed {
-                struct keeper *keeper;
-                const char *path;
-                bool watched;
-        } feeds[ARRAY_SIZE(feed_paths)];
+        struct loop_timer *timer;
+        struct mirror_sync sync;     /* the last one */
+        uint64_t cached_assignments; /* the version up to which the mirror has forgotten reassigned topics */
         struct backup last;
         struct backup rival;              /* until the broker has started */
         char writer[LINEAGE_WRITER_SIZE]; /* of this process's steps in the lineage */
@@ -273,59 +262,19 @@ static void schedule(void *userdata)
         loop_timer_arm(k->timer, MAX(k->pause_until_ms - clock_mono_ms(), INT64_C(0)), 0);
 }
 
-static void on_changed(const char *path, void *userdata)
+static void on_mirror_changed(void *userdata)
 {
-        struct feed *f = userdata;
+        struct keeper *k = userdata;
 
-        (void)path;
-        f->watched = false;
-        schedule(f->keeper);
-}
-
-static void on_absent(const struct zk_result *res, void *userdata)
-{
-        if (res->r != -ENOENT)
-                on_changed(NULL, userdata);
-}
-
-static void on_watching(const struct zk_result *res, void *userdata)
-{
-        struct feed *f = userdata;
-        struct keeper *k = f->keeper;
-
-        if (res->r == 0 || res->r == -EPERM || !k->running)
+        if (mirror_version(k->o.mirror, MIRROR_ALL) <= k->sync.version)
                 return;
-        if (res->r != -ENOENT || zk_exists(k->o.zk, k->loop, f->path, on_changed, on_absent, f) < 0)
-                on_changed(NULL, f);
-}
-
-static void on_recovery_watched(const struct zk_result *res, void *userdata)
-{
-        if (res->r != 0 && res->r != -ENOENT && res->r != -EPERM)
-                on_changed(NULL, userdata);
-}
-
-/* A session's requests run in order, so the watches are set before the reads that follow. */
-static int watch_feeds(struct keeper *k)
-{
-        int r = 0;
-
-        for (struct feed *f = k->feeds; r == 0 && f < k->feeds + ARRAY_SIZE(k->feeds); f++) {
-                if (f->watched)
-                        continue;
-                if (strcmp(f->path, ZNODE_RECOVERY) == 0)
-                        r = zk_exists(k->o.zk, k->loop, f->path, on_changed, on_recovery_watched, f);
-                else
-                        r = zk_children(k->o.zk, k->loop, f->path, on_changed, on_watching, f);
-                f->watched = r == 0;
-                k->znodes_stale = true;
-        }
-        return r;
+        k->znodes_stale = true;
+        schedule(k);
 }
 
 static void forget_path(const char *path, void *cache)
 {
-        record_cache_forget(cache, path);
+        (void)mirror_core_forget(cache, path);
 }
 
 /* It may have been deleted and created again, which writes its settings without a notification. */
@@ -334,9 +283,9 @@ static void forget_topic(const char *topic, void *cache)
         char path[ZNODE_PATH_SIZE];
 
         znode_path_topic(topic, path);
-        record_cache_forget(cache, path);
+        (void)mirror_core_forget(cache, path);
         znode_path_topic_config(topic, path);
-        record_cache_forget(cache, path);
+        (void)mirror_core_forget(cache, path);
 }
 
 static bool shows_reassignment(const char *text)
@@ -344,8 +293,8 @@ static bool shows_reassignment(const char *text)
         return text && (strstr(text, "\"adding_replicas\":{\"") || strstr(text, "\"removing_replicas\":{\""));
 }
 
-/* A reassignment can end without a change of the replicas. Returns whether there is one. */
-static bool forget_reassignments(struct keeper *k)
+/* A reassignment can end without a change of the replicas. Returns whether there is one. @c may be NULL. */
+static bool forget_reassignments(const struct keeper *k, struct mirror_core *c)
 {
         bool found = false;
         const char *path;
@@ -355,28 +304,58 @@ static bool forget_reassignments(struct keeper *k)
         {
                 if (backup_kind_of(path) != BACKUP_TOPIC || !shows_reassignment(json_string_value(data)))
                         continue;
-                record_cache_forget(&k->cache, path);
+                if (c)
+                        forget_path(path, c);
                 found = true;
         }
         return found;
 }
 
+struct outdated {
+        struct keeper *keeper;
+        const struct backup_marks *marks; /* NULL: everything is */
+};
+
+/* On the mirror's thread, while the keeper's waits. */
+static void forget_outdated(struct mirror_core *c, void *userdata)
+{
+        const struct outdated *o = userdata;
+        struct keeper *k = o->keeper;
+
+        k->cached_assignments = k->o.each_reassigned(k->cached_assignments, forget_topic, c, k->o.userdata);
+        (void)forget_reassignments(k, c);
+        if (o->marks)
+                recent_each_difference(o->marks, &k->last, forget_path, c);
+        else
+                mirror_core_forget_all(c, MIRROR_ALL);
+}
+
+/* It fails while a missing znode cannot be marked, and so the backup keeps the proof that it existed. */
+static int copy_mirror(struct keeper *k, struct outdated *o, struct backup *ret)
+{
+        int r;
+
+        k->sync = (struct mirror_sync){
+                .scopes = MIRROR_ALL, .forget = forget_outdated, .userdata = o, .marks_missing = true};
+        r = mirror_sync(k->o.mirror, &k->sync);
+        if (r < 0)
+                return r;
+        k->sync.why[0] = '\0';
+        r = backup_read_znodes(NULL, mirror_lock(k->o.mirror), ret);
+        mirror_unlock(k->o.mirror);
+        return r ?: backup_read_deleting(k->admin, ret);
+}
+
 /* No part of the result is older than the content that @marks records. */
 static int read_content(struct keeper *k, const struct backup_marks *marks, struct backup *ret)
 {
-        int r = record_cache_follow(&k->cache, k->admin);
-        bool uses_cache = k->cache.n_values > 0;
+        int r = copy_mirror(k, &(struct outdated){k, marks}, ret);
 
-        k->cached_assignments =
-                k->o.each_reassigned(k->cached_assignments, forget_topic, &k->cache, k->o.userdata);
-        recent_each_difference(marks, &k->last, forget_path, &k->cache);
-        r = r ?: backup_read_content(k->admin, &k->cache, ret);
-        if (r < 0 || !uses_cache || recent_explains(marks, &k->last) ||
+        if (r < 0 || recent_explains(marks, &k->last) ||
             lineage_records(&marks->lineage, backup_content_digest(ret)))
                 return r;
         /* Another broker has recorded a change that this one cannot locate, and so may lack. */
-        record_cache_clear(&k->cache);
-        return backup_read_content(k->admin, &k->cache, ret);
+        return copy_mirror(k, &(struct outdated){k, NULL}, ret);
 }
 
 /* Makes @marks a lineage that records the content of @read, which was read after @marks. The write succeeds
@@ -421,7 +400,7 @@ static int take_content(struct keeper *k, struct backup *read, int64_t read_ms)
 static int renew(struct keeper *k, struct reading *z, int64_t began_ms)
 {
         cleanup_with(backup_done) struct backup read = {0};
-        bool is_reassigning = forget_reassignments(k);
+        bool is_reassigning = forget_reassignments(k, NULL);
         bool is_stale = atomic_exchange(&k->znodes_stale, false) || is_reassigning ||
                         !k->last.lineage.writers ||
                         !lineage_records(&z->marks.lineage, k->last.lineage.digest);
@@ -454,7 +433,7 @@ static int run_pass(struct keeper *k, int64_t began_ms)
 {
         cleanup_with(freep) struct message *m = calloc(1, sizeof(*m));
         cleanup_with(reading_done) struct reading z = {0};
-        int r = m ? watch_feeds(k) ?: judge(k, &z, &m->result) : -ENOMEM;
+        int r = m ? judge(k, &z, &m->result) : -ENOMEM;
 
         if (r < 0)
                 return r;
@@ -480,23 +459,13 @@ static int on_timer(struct loop *l, void *userdata)
         k->pause_until_ms = clock_mono_ms() + (r < 0 ? RETRY_MS : MIN(pause_ms, (int64_t)PAUSE_MAX_MS));
         if (r < 0 && !k->failing && zk_is_connected(k->o.zk))
                 slog_warning("metadata-backup-failed", "cannot back up ZooKeeper's metadata; retrying",
-                             SL_STR("why", zk_admin_error(k->admin)), SL_ERR(r));
+                             SL_STR("why", k->sync.why[0] ? k->sync.why : zk_admin_error(k->admin)),
+                             SL_ERR(r));
         k->failing = r < 0;
         if (r < 0) {
                 k->znodes_stale = true;
                 schedule(k);
         }
-        return 0;
-}
-
-static int on_cache_expired(struct loop *l, void *userdata)
-{
-        struct keeper *k = userdata;
-
-        (void)l;
-        record_cache_clear(&k->cache);
-        k->znodes_stale = true;
-        schedule(k);
         return 0;
 }
 
@@ -562,8 +531,6 @@ int keeper_new(const struct keeper_options *o, struct backup *last, struct backu
                 return -ENOMEM;
         *k = (struct keeper){.o = *o, .last = *last, .rival = *rival, .running = true};
         *last = *rival = (struct backup){0};
-        for (size_t i = 0; i < ARRAY_SIZE(k->feeds); i++)
-                k->feeds[i] = (struct feed){.keeper = k, .path = feed_paths[i]};
         r = uuid_random(&writer) ?: add_writers(k);
         lineage_name_writer(o->broker_id, &writer, k->writer);
         if (r == 0)
@@ -573,11 +540,9 @@ int keeper_new(const struct keeper_options *o, struct backup *last, struct backu
         if (r == 0)
                 r = loop_add_timer(k->loop, on_timer, k, &k->timer);
         if (r == 0)
-                r = loop_add_timer(k->loop, on_cache_expired, k, &k->expiry_timer);
-        if (r == 0) {
-                loop_timer_arm(k->expiry_timer, RECORD_CACHE_LIFETIME_MS, RECORD_CACHE_LIFETIME_MS);
                 r = loop_thread_start(k->loop);
-        }
+        if (r == 0)
+                mirror_listen(o->mirror, MIRROR_ALL, k->loop, on_mirror_changed, k);
         *ret = r < 0 ? keeper_free(k) : k;
         return r;
 }
@@ -613,7 +578,6 @@ struct keeper *keeper_free(struct keeper *k)
         for (size_t i = 0; i < k->n_writers; i++)
                 (void)file_writer_free(k->writers[i]);
         free(k->writers);
-        record_cache_clear(&k->cache);
         backup_done(&k->last);
         backup_done(&k->rival);
         free(k);

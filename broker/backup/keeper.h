@@ -6,6 +6,7 @@
 
 #include "backup/backup_store.h"
 #include "base/reason.h"
+#include "mirror/mirror.h"
 
 struct keeper;
 
@@ -24,6 +25,7 @@ struct keeper_result {
 /* Copied. The callbacks run on @loop. */
 struct keeper_options {
         struct zk *zk;
+        struct mirror *mirror;
         struct loop *loop;
         int32_t broker_id;
         const char

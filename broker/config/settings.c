@@ -284,7 +284,8 @@ const struct setting *settings_find(enum settings_scope scope, const char *name)
 
 bool settings_decides_retention(const struct setting *s)
 {
-        return s && (s->store == STORE_CLEANUP || strncmp(s->name, "retention.", strlen("retention.")) == 0);
+        return s && (s->store == STORE_CLEANUP || (s->store != STORE_NOT && strstr(s->name, "retention.")) ||
+                     strstr(s->name, "min.compaction.lag"));
 }
 
 enum setting_source settings_default(const struct setting *s, const struct broker_config *c,

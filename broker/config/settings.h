@@ -36,7 +36,6 @@ struct broker_dynamic {
         char values[TOPIC_SETTINGS_MAX][SETTING_VALUE_SIZE];
         int8_t sources[TOPIC_SETTINGS_MAX]; /* enum setting_source; 0: not set */
         bool retention_unknown;             /* a default that decides about deletion could not be read */
-        bool unread; /* ZooKeeper's values cannot be read, and these are the previous ones */
 };
 #define BROKER_DYNAMIC_DEFAULTS                                                                              \
         {                                                                                                    \

@@ -325,7 +325,7 @@ static int add_timers(struct controller *c)
                 r = rebalance_init(c);
         if (r >= 0)
                 r = leader_return_init(c);
-        return r < 0 ? r : drain_init(c);
+        return r < 0 ? r : drain_init(c) ?: topic_settings_init(c);
 }
 
 /* One allocation, so that controller_free() never meets a controller without one of its parts. */
@@ -485,6 +485,7 @@ struct controller *controller_free(struct controller *c)
                 forget_cluster(c);
         }
         c->loop = loop_free(c->loop); /* runs what was still posted; all of it is refused */
+        c->settings = subscription_free(c->settings);
         ctl_zk_forget_watches(c);
         drain_history_done(c);
         map_free(c->topic_watches);

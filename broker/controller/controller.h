@@ -48,7 +48,10 @@ struct list_partition_reassignments_response;
 struct incremental_alter_configs_request;
 struct incremental_alter_configs_response;
 
+struct mirror;
+
 struct controller_options {
+        struct mirror *mirror; /* needed for an election; stop it after the controller, and free it last */
         int32_t broker_id;
         struct zk *zk; /* borrowed; zk_free() it after controller_stop() and before controller_free() */
         const char *inter_broker_listener;   /* listener name for requests to brokers; NULL: "PLAINTEXT" */
@@ -109,11 +112,6 @@ void controller_on_session(struct controller *c, enum zk_event e);
 /* /brokers/ids/N was created in the current session; @broker_epoch: its czxid. Starts watching and electing.
  */
 void controller_on_registered(struct controller *c, int64_t broker_epoch);
-/* /config/topics/@topic has changed; NULL: any may have. */
-void controller_on_topic_settings(struct controller *c, const char *topic);
-/* A broker's dynamic settings may have changed. @min_isr and @unclean are this broker's topic defaults; a
- * @min_isr of 0 is unknown. Any thread. */
-void controller_on_broker_settings(struct controller *c, int32_t min_isr, bool unclean);
 
 /* The health reports of all registered brokers, which are copied. With @yields this broker resigns as the
  * controller, and stands for election only if no other broker does. */

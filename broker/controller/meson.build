@@ -66,6 +66,6 @@ controller_lib = static_library('controller', files(
         'topics/topics_check.c',
         'view.c',
         'watchers.c',
-    ), include_directories: inc, dependencies: [base_dep, wire_dep, client_dep, zk_dep, stop_check_dep, threads_dep])
+    ), include_directories: inc, dependencies: [base_dep, wire_dep, client_dep, mirror_dep, zk_dep, stop_check_dep, threads_dep])
 controller_dep = declare_dependency(link_with: controller_lib, include_directories: inc,
-    dependencies: [base_dep, wire_dep, client_dep, zk_dep, stop_check_dep, threads_dep])
+    dependencies: [base_dep, wire_dep, client_dep, mirror_dep, zk_dep, stop_check_dep, threads_dep])

@@ -26,7 +26,7 @@ struct replica_endpoint {
 
 struct topic_config {
         int32_t min_isr; /* <= 0: default */
-        bool unclean_leader_election;
+        bool unclean_leader_election, min_isr_unknown;
         bool is_used; /* only for replica_drop_unused_configs() */
         struct log_config log;
         const char *leader_throttled, *follower_throttled; /* in text; NULL: none */

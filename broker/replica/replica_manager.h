@@ -143,11 +143,11 @@ void replica_manager_check_dirs(struct replica_manager *m);
 struct replica_topic_config {
         int32_t min_isr; /* <= 0: the default */
         bool unclean_leader_election;
+        bool min_isr_unknown;         /* acks=all then needs all replicas */
         const struct log_config *log; /* NULL: the defaults */
         /* KIP-73: lists as in base/throttled_list.h; NULL: none. */
         const char *leader_throttled, *follower_throttled;
 };
-/* @c NULL: the settings are unknown, so nothing is deleted or compacted, and acks=all needs all replicas. */
 int replica_manager_set_topic_config(struct replica_manager *m, const char *topic,
                                      const struct replica_topic_config *c) must_check;
 /* KIP-73: what may go to, and be fetched as, replicas that are not in sync of the partitions that their

@@ -110,6 +110,10 @@ static void configure(struct replica_manager *m, struct partition *p)
                 log = c->log;
                 unclean = c->unclean_leader_election;
                 min_isr = c->min_isr > 0 ? c->min_isr : min_isr;
+                if (c->min_isr_unknown) {
+                        min_isr = INT32_MAX; /* all replicas satisfy any value */
+                        atomic_store(&m->settings_unknown, true);
+                }
                 leader = throttled_list_has(c->leader_throttled, p->index, self);
                 follower = throttled_list_has(c->follower_throttled, p->index, self);
         }
@@ -120,8 +124,6 @@ static void configure(struct replica_manager *m, struct partition *p)
         partition_set_unclean_enabled(p, unclean);
         if (atomic_load_explicit(&p->flushes, memory_order_relaxed))
                 replica_flush_expect(m);
-        if (min_isr == INT32_MAX)
-                atomic_store(&m->settings_unknown, true);
         partition_set_min_isr(p, min_isr, clock_mono_ms(), &e);
         replica_perform(m, p, &e);
 }
@@ -233,6 +235,7 @@ static int put_topic_config(struct replica_manager *m, const char *topic,
                 return -ENOMEM;
         at = c->text;
         c->min_isr = from->min_isr;
+        c->min_isr_unknown = from->min_isr_unknown;
         c->unclean_leader_election = from->unclean_leader_election;
         c->log = from->log ? *from->log : m->options.log_defaults;
         c->leader_throttled = put_text(&at, from->leader_throttled);
@@ -244,33 +247,13 @@ static int put_topic_config(struct replica_manager *m, const char *topic,
         return r;
 }
 
-/* Settings that can cost no record keep their last value, such as max.message.bytes. */
-static int put_unknown_config(struct replica_manager *m, const char *topic)
-{
-        struct log_config log = m->options.log_defaults;
-        struct topic_config *last;
-
-        pthread_rwlock_wrlock(&m->map_lock);
-        last = map_get_str(m->topic_configs, topic);
-        if (last) {
-                log_config_keep_everything(&last->log);
-                last->unclean_leader_election = false;
-                last->min_isr = INT32_MAX;
-        }
-        pthread_rwlock_unlock(&m->map_lock);
-        log_config_keep_everything(&log);
-        return last ? 0
-                    : put_topic_config(m, topic,
-                                       &(struct replica_topic_config){.min_isr = INT32_MAX, .log = &log});
-}
-
 int replica_manager_set_topic_config(struct replica_manager *m, const char *topic,
                                      const struct replica_topic_config *c)
 {
         struct replica_snapshot s;
         int r;
 
-        r = c ? put_topic_config(m, topic, c) : put_unknown_config(m, topic);
+        r = put_topic_config(m, topic, c);
         if (r == 0)
                 r = replica_snapshot(m, &s);
         if (r < 0)
@@ -312,17 +295,17 @@ void replica_drop_unused_configs(struct replica_manager *m)
 
 bool replica_has_unknown_settings(struct replica_manager *m)
 {
-        struct replica_snapshot s;
         bool unknown = false;
 
-        if (!atomic_load(&m->settings_unknown) || replica_snapshot(m, &s) < 0)
-                return atomic_load(&m->settings_unknown);
-        for (size_t i = 0; i < s.n && !unknown; i++) {
-                pthread_mutex_lock(&s.items[i]->lock);
-                unknown = s.items[i]->min_isr == INT32_MAX;
-                pthread_mutex_unlock(&s.items[i]->lock);
+        if (!atomic_load(&m->settings_unknown))
+                return false;
+        pthread_rwlock_rdlock(&m->map_lock);
+        map_for_each (struct partition, p, m->partitions) {
+                const struct topic_config *c = map_get_str(m->topic_configs, p->topic);
+
+                unknown |= c && c->min_isr_unknown;
         }
-        replica_snapshot_free(&s);
+        pthread_rwlock_unlock(&m->map_lock);
         atomic_store(&m->settings_unknown, unknown);
         return unknown;
 }

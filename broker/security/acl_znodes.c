@@ -71,7 +71,7 @@ static int load_resource(struct acl resource, const struct zk_value *v, struct a
         return r == 0 && list->n > 0 ? acl_set_add(set, list) : r;
 }
 
-int acls_load(struct zk_admin *z, struct record_cache *cache, struct acl_set *ret)
+int acls_load(struct zk_admin *z, const struct mirror_core *cache, struct acl_set *ret)
 {
         int r = 0;
 
@@ -146,10 +146,4 @@ int acls_change(struct zk_admin *z, const struct acl *acl, bool present)
                 c.notification = extended;
         }
         return record_change(z, &c);
-}
-
-void acls_purge_notifications(struct zk_admin *z)
-{
-        records_purge_notifications(z, ZNODE_ACL_CHANGES);
-        records_purge_notifications(z, ZNODE_ACL_EXTENDED_CHANGES);
 }

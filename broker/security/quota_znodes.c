@@ -44,7 +44,7 @@ static int decode_name(const char *znode, struct arena *a, struct wire_str *ret)
 
 struct loader {
         struct zk_admin *zk;
-        struct record_cache *cache;
+        const struct mirror_core *cache;
         struct quota_set *set;
         struct arena *scratch;
 };
@@ -98,7 +98,7 @@ static int load_clients_of(const struct loader *l, const struct records *users)
         return r;
 }
 
-int quotas_load(struct zk_admin *z, struct record_cache *cache, struct quota_set *set)
+int quotas_load(struct zk_admin *z, const struct mirror_core *cache, struct quota_set *set)
 {
         cleanup_with(arena_donep) struct arena scratch = {0};
         const struct loader l = {z, cache, set, &scratch};

@@ -5,13 +5,13 @@
 
 #include "security/quota.h"
 #include "wire/alter_client_quotas.h"
-#include "security/record_cache.h"
+#include "mirror/mirror_core.h"
 
 /* Sets q->values, and returns how many are set. -EBADMSG: something is malformed; the valid values are set.
  */
 int quota_decode(const struct zk_value *v, struct quota *q) must_check;
 /* Adds every entity that has a quota. It logs malformed znodes. */
-int quotas_load(struct zk_admin *z, struct record_cache *cache, struct quota_set *set) must_check;
+int quotas_load(struct zk_admin *z, const struct mirror_core *cache, struct quota_set *set) must_check;
 /* Applies the valid operations of @change, and keeps the znode's other settings. Errors: see record_error().
  */
 int quota_store(struct zk_admin *z, const struct quota_entity *e,

@@ -2,27 +2,33 @@
 
 #include <errno.h>
 
-#include "base/clock.h"
 #include "wire/error.h"
 #include "zk/znode.h"
 
-#define ATTEMPTS                 20
-#define NOTIFICATION_LIFETIME_MS 900000 /* Kafka brokers must have read them by then */
-#define PURGED_MAX               500    /* so that a backlog does not delay the next request for long */
+#define ATTEMPTS 20
 
-int records_read(struct zk_admin *z, struct record_cache *cache, const char *parent, struct arena *a,
+int records_read(struct zk_admin *z, const struct mirror_core *cache, const char *parent, struct arena *a,
                  struct records *ret)
 {
+        const char **paths;
         int r;
 
         *ret = (struct records){0};
-        r = record_cache_list(cache, z, parent, a, &ret->names, &ret->n);
+        if (cache)
+                return mirror_core_list(cache, parent, a, &ret->names, &ret->values, &ret->n);
+        r = zk_admin_children(z, parent, a, &ret->names, &ret->n);
         if (r < 0 && r != -ENOENT)
                 return r;
         ret->values = arena_alloc(a, ret->n + 1, sizeof(*ret->values));
-        if (!ret->values)
+        paths = arena_alloc(a, ret->n + 1, sizeof(*paths));
+        if (!ret->values || !paths)
                 return -ENOMEM;
-        return record_cache_read(cache, z, parent, ret->names, ret->n, a, ret->values);
+        for (size_t i = 0; i < ret->n; i++) {
+                paths[i] = arena_join_path(a, parent, ret->names[i]);
+                if (!paths[i])
+                        return -ENOMEM;
+        }
+        return zk_admin_get_all(z, paths, ret->n, a, ret->values);
 }
 
 static int change_once(struct zk_admin *z, const struct record_change *c)
@@ -107,31 +113,4 @@ int16_t record_error(int r, struct wire_str *ret_message)
                 i++;
         *ret_message = wire_str(rows[i].message);
         return rows[i].code;
-}
-
-static int compare_names(const void *a, const void *b)
-{
-        return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
-void records_purge_notifications(struct zk_admin *z, const char *parent)
-{
-        cleanup_with(arena_donep) struct arena a = {0};
-        char **names;
-        size_t n;
-
-        if (zk_admin_children(z, parent, &a, &names, &n) < 0 || n == 0)
-                return;
-        qsort(names, n, sizeof(*names), compare_names); /* by sequence number, so the oldest is first */
-        for (size_t i = 0; i < MIN(n, (size_t)PURGED_MAX); i++) {
-                char path[RECORD_PATH_SIZE];
-                struct zk_value v;
-
-                (void)snprintf(path, sizeof(path), "%s/%s", parent, names[i]);
-                if (zk_admin_get(z, path, &a, &v) < 0 ||
-                    v.created_ms >= clock_real_ms() - NOTIFICATION_LIFETIME_MS)
-                        return;
-                if (zk_admin_multi(z, &(struct zk_op){ZK_OP_DELETE, path, NULL, -1}, 1) < 0)
-                        return;
-        }
 }

@@ -3,7 +3,8 @@
 
 #include <jansson.h>
 
-#include "security/record_cache.h"
+#include "mirror/feed_core.h"
+#include "mirror/mirror_core.h"
 #include "wire/types.h"
 
 #define RECORD_PATH_SIZE 1024
@@ -14,9 +15,9 @@ struct records {
         size_t n;
 };
 
-/* All children of @parent, which need not exist. @cache may be NULL. After -EPERM, *@ret has the children, if
- * they could be listed. */
-int records_read(struct zk_admin *z, struct record_cache *cache, const char *parent, struct arena *a,
+/* All children of @parent, which need not exist. With a @cache, @z is not used. After -EPERM, *@ret has the
+ * children, if they could be listed. */
+int records_read(struct zk_admin *z, const struct mirror_core *cache, const char *parent, struct arena *a,
                  struct records *ret) must_check;
 
 struct record_change {
@@ -35,6 +36,3 @@ int record_change_config(struct zk_admin *z, struct record_change c) must_check;
 json_t *record_parse_config(const struct zk_value *v);
 /* Kafka's error code and a message for a result of these calls. */
 int16_t record_error(int r, struct wire_str *ret_message);
-/* Deletes expired notifications under @parent, and reads only one of the others. The next call continues
- * after an error or a large backlog. */
-void records_purge_notifications(struct zk_admin *z, const char *parent);

@@ -14,24 +14,16 @@
 #define RETRY_MS        1000
 #define DENIED_RETRY_MS 60000
 
-/* A directory of change notifications. Its data is reloaded whenever the watch has been set anew, so no
- * change is missed. */
-struct feed {
-        struct security_store *store;
-        bool watched;
-        bool *stale;
-};
-
 struct security_store {
         struct security_options o;
         struct zk *zk;
         struct zk_admin *admin;
         struct loop *loop;
-        struct loop_timer *timer, *expiry_timer;
-        struct record_cache cache;
-        struct feed feeds[N_FEEDS];
-        bool acls_stale, users_stale, quotas_stale;
-        size_t n_unenforced[N_QUOTA_KINDS]; /* as last logged */
+        struct loop_timer *timer;
+        struct mirror *mirror;
+        unsigned stale;                       /* the scopes to load, whatever their version */
+        uint64_t acls_loaded, clients_loaded; /* versions of the mirror */
+        size_t n_unenforced[N_QUOTA_KINDS];   /* as last logged */
         _Atomic bool running, ready, has_quotas;
         _Atomic uint32_t acl_version;
         pthread_rwlock_t lock; /* the members below */
@@ -43,13 +35,19 @@ struct security_store {
         struct quota_usage usage;
 };
 
+static const char *why_unloaded(int r)
+{
+        return r == -EPERM ? "no permission to read a znode under /kafka-acl, /kafka-acl-extended or /config"
+                           : "out of memory";
+}
+
 static int reload_acls(struct security_store *s)
 {
         cleanup_with(acl_set_done) struct acl_set fresh = {0};
         struct acl_set old = s->acls;
-        int r = record_cache_follow(&s->cache, s->admin) ?: acls_load(s->admin, &s->cache, &fresh);
+        int r = acls_load(NULL, mirror_lock(s->mirror), &fresh);
 
-        s->acls_stale = r < 0;
+        mirror_unlock(s->mirror);
         if (!s->o.authorizes && fresh.count > 0)
                 slog_error(
                         "acls-not-enforced",
@@ -69,11 +67,9 @@ static int reload_users(struct security_store *s)
 {
         json_auto_t *fresh = NULL;
         json_t *old = s->users;
-        int r = s->o.needs_users
-                        ? record_cache_follow(&s->cache, s->admin) ?: users_load(s->admin, &s->cache, &fresh)
-                        : 0;
+        int r = users_load(NULL, mirror_lock(s->mirror), &fresh);
 
-        s->users_stale = r < 0;
+        mirror_unlock(s->mirror);
         if (r < 0)
                 return r;
         pthread_rwlock_wrlock(&s->lock);
@@ -99,63 +95,61 @@ static void report_unenforced(struct security_store *s)
         }
 }
 
-/* Quotas protect no data, so clients are served even if they cannot be loaded. */
-static void reload_quotas(struct security_store *s)
+static int reload_quotas(struct security_store *s)
 {
         cleanup_with(quota_set_done) struct quota_set fresh = {0};
         struct quota_set old = s->quotas;
-        int r = record_cache_follow(&s->cache, s->admin) ?: quotas_load(s->admin, &s->cache, &fresh);
+        int r = quotas_load(NULL, mirror_lock(s->mirror), &fresh);
 
-        s->quotas_stale = r < 0;
-        if (r < 0) {
-                slog_warning("quota-load-failed",
-                             "cannot load the client quotas; keeping the previous ones and retrying",
-                             SL_STR("why", zk_admin_error(s->admin)), SL_ERR(r));
-                loop_timer_arm(s->timer, r == -EPERM ? DENIED_RETRY_MS : RETRY_MS, 0);
-                return;
-        }
+        mirror_unlock(s->mirror);
+        if (r < 0)
+                return r;
         pthread_mutex_lock(&s->quota_lock);
         s->quotas = fresh;
         s->has_quotas = fresh.enforced != NULL;
         pthread_mutex_unlock(&s->quota_lock);
         fresh = old;
         report_unenforced(s);
+        return 0;
 }
 
-static void on_changed(const char *path, void *userdata)
+static int reload_clients(struct security_store *s)
 {
-        struct feed *f = userdata;
+        int r = s->o.needs_users ? reload_users(s) : 0, quotas_r = reload_quotas(s);
 
-        (void)path;
-        f->watched = false;
-        loop_timer_arm(f->store->timer, 0, 0);
-}
-
-static void on_watching(const struct zk_result *res, void *userdata)
-{
-        struct feed *f = userdata;
-
-        f->watched &= res->r == 0;
-        *f->stale = true;
-        f->store->quotas_stale |= f == &f->store->feeds[FEED_CONFIGS];
-        loop_timer_arm(f->store->timer, res->r == 0 ? 0 : RETRY_MS, 0);
-}
-
-static int watch_feeds(struct security_store *s)
-{
-        int r = 0;
-
-        for (int i = 0; r == 0 && i < N_FEEDS; i++) {
-                if (s->feeds[i].watched || (i != FEED_CONFIGS && !s->o.authorizes))
-                        continue;
-                /* Quotas alone can wait until the broker's registration has created the znode. */
-                if (i != FEED_CONFIGS || s->o.needs_users)
-                        r = zk_admin_create(s->admin, notification_feeds[i].folder, NULL);
-                if (r == 0 || r == -EEXIST)
-                        r = zk_children(s->zk, s->loop, notification_feeds[i].folder, on_changed, on_watching,
-                                        &s->feeds[i]);
-                s->feeds[i].watched = r == 0;
+        /* Quotas protect no data, so clients are served even if they cannot be loaded. */
+        if (quotas_r < 0) {
+                slog_warning("quota-load-failed",
+                             "cannot load the client quotas; keeping the previous ones and retrying",
+                             SL_STR("why", why_unloaded(quotas_r)), SL_ERR(quotas_r));
+                s->stale |= MIRROR_CLIENTS;
+                loop_timer_arm(s->timer, quotas_r == -EPERM ? DENIED_RETRY_MS : RETRY_MS, 0);
         }
+        return r;
+}
+
+static int load(struct security_store *s, enum mirror_scope scope, int (*reload)(struct security_store *s),
+                uint64_t *loaded)
+{
+        bool is_needed = scope == MIRROR_ACLS ? s->o.authorizes : s->o.needs_users;
+        struct mirror_sync sync = {.scopes = scope};
+        int sync_r, r;
+
+        if (!(s->stale & scope) && mirror_version(s->mirror, scope) <= *loaded)
+                return 0;
+        s->stale &= ~(unsigned)scope;
+        sync_r = mirror_sync(s->mirror, &sync);
+        *loaded = sync.version;
+        r = sync_r ?: reload(s);
+        if (r == 0)
+                return 0;
+        s->stale |= scope;
+        if (is_needed || r != -EPERM)
+                loop_timer_arm(s->timer, RETRY_MS, 0);
+        if (!is_needed)
+                return 0;
+        slog_warning("security-load-failed", "cannot load ACLs and credentials; retrying",
+                     SL_STR("why", sync_r < 0 ? sync.why : why_unloaded(r)), SL_ERR(r));
         return r;
 }
 
@@ -167,41 +161,23 @@ static int refresh(struct loop *l, void *userdata)
         (void)l;
         if (!s->running || !zk_is_connected(s->zk))
                 return 0;
-        r = watch_feeds(s);
-        if (r == 0 && s->acls_stale)
-                r = reload_acls(s);
-        if (r == 0 && s->users_stale)
-                r = reload_users(s);
-        if (s->quotas_stale)
-                reload_quotas(s);
-        if (r == 0) {
+        /* For tools that expect these folders. The broker's own writes create them too. */
+        for (int i = 0; !s->ready && s->o.authorizes && i < FEED_CONFIGS; i++)
+                (void)!zk_admin_create(s->admin, notification_feeds[i].folder, NULL);
+        r = load(s, MIRROR_CLIENTS, reload_clients, &s->clients_loaded);
+        if (load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded) == 0 && r == 0)
                 s->ready = true;
-        } else if (s->o.authorizes || s->o.needs_users) {
-                slog_warning("security-load-failed", "cannot load ACLs and credentials; retrying",
-                             SL_STR("why", zk_admin_error(s->admin)), SL_ERR(r));
-                loop_timer_arm(s->timer, RETRY_MS, 0);
-        }
         return 0;
 }
 
-static int on_cache_expired(struct loop *l, void *userdata)
-{
-        struct security_store *s = userdata;
-
-        record_cache_clear(&s->cache);
-        s->acls_stale |= s->o.authorizes;
-        s->users_stale = s->quotas_stale = true;
-        return refresh(l, s);
-}
-
-static void on_connected(void *userdata)
+static void on_news(void *userdata)
 {
         refresh(NULL, userdata);
 }
 
 void security_store_on_connected(struct security_store *s)
 {
-        (void)!loop_post(s->loop, on_connected, s);
+        (void)!loop_post(s->loop, on_news, s);
 }
 
 static int answer(struct security_store *s, struct security_request *q, struct acl_set *scratch,
@@ -236,15 +212,15 @@ static void serve(void *userdata)
         bool changes_quotas = q->key == KEY_ALTER_CLIENT_QUOTAS;
         int r = s->running ? answer(s, q, &scratch, &quotas) : -ECANCELED;
 
-        s->acls_stale |= changes_acls;
-        s->users_stale |= changes_users;
-        s->quotas_stale |= changes_quotas;
+        s->stale |= changes_acls ? MIRROR_ACLS : changes_users || changes_quotas ? MIRROR_CLIENTS : 0U;
         refresh(NULL, s); /* a change is in force here before it is acknowledged */
         q->done(r < 0 ? NULL : q->response, q->userdata); /* may free @q */
-        if (r == 0 && changes_acls)
-                acls_purge_notifications(s->admin);
+        if (r == 0 && changes_acls) {
+                mirror_purge(s->mirror, FEED_LITERAL);
+                mirror_purge(s->mirror, FEED_PREFIXED);
+        }
         if (r == 0 && (changes_users || changes_quotas))
-                records_purge_notifications(s->admin, ZNODE_CONFIG_CHANGES);
+                mirror_purge(s->mirror, FEED_CONFIGS);
 }
 
 void security_store_submit(struct security_request *q)
@@ -253,7 +229,8 @@ void security_store_submit(struct security_request *q)
         loop_post_task(q->store->loop, &q->task);
 }
 
-int security_store_new(struct zk *z, const struct security_options *o, struct security_store **ret)
+int security_store_new(struct zk *z, struct mirror *m, const struct security_options *o,
+                       struct security_store **ret)
 {
         struct security_store *s = malloc(sizeof(*s));
         int r;
@@ -262,26 +239,21 @@ int security_store_new(struct zk *z, const struct security_options *o, struct se
                 return -ENOMEM;
         *s = (struct security_store){.o = *o,
                                      .zk = z,
-                                     .acls_stale = true,
-                                     .users_stale = true,
+                                     .mirror = m,
+                                     .stale = MIRROR_ACLS | MIRROR_CLIENTS,
                                      .running = true,
                                      .quota_lock = PTHREAD_MUTEX_INITIALIZER,
                                      .ready = !o->authorizes && !o->needs_users,
                                      .lock = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP};
-        for (int i = 0; i < N_FEEDS; i++)
-                s->feeds[i] = (struct feed){.store = s,
-                                            .stale = i == FEED_CONFIGS ? &s->users_stale : &s->acls_stale};
         r = zk_admin_attach(z, &s->admin);
         if (r == 0)
                 r = loop_new("security", &s->loop);
         if (r == 0)
                 r = loop_add_timer(s->loop, refresh, s, &s->timer);
         if (r == 0)
-                r = loop_add_timer(s->loop, on_cache_expired, s, &s->expiry_timer);
-        if (r == 0) {
-                loop_timer_arm(s->expiry_timer, RECORD_CACHE_LIFETIME_MS, RECORD_CACHE_LIFETIME_MS);
                 r = loop_thread_start(s->loop);
-        }
+        if (r == 0)
+                mirror_listen(m, MIRROR_ACLS | MIRROR_CLIENTS, s->loop, on_news, s);
         *ret = r < 0 ? security_store_free(s) : s;
         return r;
 }
@@ -306,7 +278,6 @@ struct security_store *security_store_free(struct security_store *s)
                 return NULL;
         loop_free(s->loop);
         zk_admin_close(s->admin);
-        record_cache_clear(&s->cache);
         acl_set_done(&s->acls);
         json_decref(s->users);
         quota_set_done(&s->quotas);

@@ -1,9 +1,10 @@
-/* This broker's copy of the ACLs, SCRAM credentials and quotas. A thread of its own follows ZooKeeper and
+/* This broker's copy of the ACLs, SCRAM credentials and quotas. A thread of its own follows the mirror and
  * serves the APIs that change them; during an outage the last copy stays in force. Any thread. */
 #pragma once
 
 #include "auth/acl.h"
 #include "auth/scram.h"
+#include "mirror/mirror.h"
 #include "security/quota.h"
 #include "zk/zk.h"
 
@@ -13,8 +14,8 @@ struct security_options {
         bool authorizes, allow_if_no_acl, needs_users;
 };
 
-int security_store_new(struct zk *z, const struct security_options *o, struct security_store **ret)
-        must_check;
+int security_store_new(struct zk *z, struct mirror *m, const struct security_options *o,
+                       struct security_store **ret) must_check;
 /* Before zk_free(), once nothing is submitted any more. Completes the pending requests. */
 void security_store_stop(struct security_store *s);
 struct security_store *security_store_free(struct security_store *s); /* after zk_free() */

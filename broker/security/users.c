@@ -33,7 +33,7 @@ char *users_encode_name(struct wire_str name, char *out)
         return out;
 }
 
-int users_load(struct zk_admin *z, struct record_cache *cache, json_t **ret)
+int users_load(struct zk_admin *z, const struct mirror_core *cache, json_t **ret)
 {
         cleanup_with(arena_donep) struct arena a = {0};
         struct records all;

@@ -6,12 +6,12 @@
 #include "auth/scram.h"
 #include "wire/alter_user_scram_credentials.h"
 #include "wire/describe_user_scram_credentials.h"
-#include "security/record_cache.h"
+#include "mirror/mirror_core.h"
 
 #define USERS_PER_REQUEST_MAX 1000
 
 /* An object from user name to that user's settings. The caller releases it, also after an error. */
-int users_load(struct zk_admin *z, struct record_cache *cache, json_t **ret) must_check;
+int users_load(struct zk_admin *z, const struct mirror_core *cache, json_t **ret) must_check;
 bool users_find(const json_t *users, struct wire_str name, enum sasl_mechanism m,
                 struct scram_credential *ret);
 void users_decode_name(char *znode_name); /* in place */

@@ -34,6 +34,7 @@ struct coordinator_topic {
         struct loop_task want_task;
         bool wanted, needs_compaction;
         enum { SYNC_SETTLED, SYNC_WANTED, SYNC_READING } sync;
+        struct mirror_fetch fetch; /* while SYNC_READING */
         int64_t next_growth_ms;
 
         struct uuid id; /* of the topic whose partition count the coordinator has */
@@ -236,22 +237,24 @@ static void enable_compaction(struct coordinator_topic *t)
         alter_configs(t, configs, ARRAY_SIZE(configs));
 }
 
-static void on_sync_setting(const struct zk_result *res, void *userdata)
+static void on_sync_setting(void *userdata)
 {
-        cleanup_with(znode_config_done) struct znode_config z = {0};
+        cleanup_with(settings_view_done) struct settings_view v = {0};
+        const struct layer_view *own = &v.layers[LAYER_TOPIC];
         struct incremental_alter_configs_request_config setting = {.name = wire_str("flush.messages"),
                                                                    .value = wire_str("1")};
         struct coordinator_topic *t = userdata;
+        int r;
 
         t->sync = SYNC_WANTED;
         if (t->server->state >= SERVER_STOPPING)
                 return;
         retry_later(t);
-        if (res->r < 0 && res->r != -ENOENT)
+        r = settings_view_take(mirror_lock(t->server->mirror), t->name, &v);
+        mirror_unlock(t->server->mirror);
+        if (r < 0 || own->error < 0)
                 return;
-        if (res->r == 0 && res->data && znode_config_decode(res->data, res->data_len, &z) < 0)
-                return;
-        if (znode_config_get(&z, "flush.messages")) {
+        if (znode_config_get(&own->config, "flush.messages")) {
                 t->sync = SYNC_SETTLED; /* any other value is the operator's choice */
                 return;
         }
@@ -261,14 +264,15 @@ static void on_sync_setting(const struct zk_result *res, void *userdata)
         alter_configs(t, &setting, 1);
 }
 
-/* From ZooKeeper, because a broker knows only the settings of the topics that it hosts. */
+/* The broker's subscription covers only the topics that it hosts. */
 static void read_sync_setting(struct coordinator_topic *t)
 {
-        char path[ZNODE_PATH_SIZE];
-
-        znode_path_topic_config(t->name, path);
-        if (zk_get(t->server->zk, t->server->control_loop, path, NULL, on_sync_setting, t) == 0)
-                t->sync = SYNC_READING;
+        t->fetch = (struct mirror_fetch){.topics = (char **)&t->name,
+                                         .n_topics = 1,
+                                         .loop = t->server->control_loop,
+                                         .done = {.fn = on_sync_setting, .userdata = t}};
+        mirror_fetch(t->server->mirror, &t->fetch);
+        t->sync = SYNC_READING;
         retry_later(t);
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/no_memory.h"
+#include "config/layered.h"
 #include "wire/internal_topics.h"
 
 void server_log_defaults(const struct broker_config *c, struct log_config *ret)
@@ -14,25 +15,27 @@ void server_log_defaults(const struct broker_config *c, struct log_config *ret)
         *ret = defaults.log;
 }
 
-static bool allows_unclean(const struct topic_config *c)
+static int apply(struct server *s, const char *topic, const struct layer_view *own)
 {
-        return strcmp(c->unclean_leader_election, "true") == 0;
-}
-
-static int apply(struct server *s, const char *topic, const struct topic_config *c)
-{
+        const struct replication_settings replication = replication_overlay(s->replication_defaults, own);
         enum internal_topic internal = internal_topic_find(wire_str(topic));
-        struct log_config log = c->log;
+        struct topic_config c = s->topic_defaults;
+        bool own_unknown = layered_topic(topic, own, &c);
+        struct log_config log = c.log;
         const struct replica_topic_config config = {
-                .unclean_leader_election = allows_unclean(c),
-                .min_isr = c->min_insync_replicas,
+                .unclean_leader_election = replication.unclean,
+                .min_isr = replication.min_isr,
+                .min_isr_unknown = replication.min_isr_unknown,
                 .log = &log,
-                .leader_throttled = c->leader_throttled,
-                .follower_throttled = c->follower_throttled,
+                .leader_throttled = c.leader_throttled,
+                .follower_throttled = c.follower_throttled,
         };
 
         if (internal < N_INTERNAL_TOPICS)
                 coordinator_topic_adjust_config(s->coordinator_topics[internal], &log);
+        /* Settings that can cost no record keep their last value, such as max.message.bytes. */
+        if (own_unknown || s->dynamic.retention_unknown)
+                log_config_keep_everything(&log);
         /* Records that survive a power cut need the outcome of their transaction to survive it too. */
         if (internal != INTERNAL_TRANSACTIONS && log.flush_messages <= 1)
                 coordinator_topic_want_synced(s->coordinator_topics[INTERNAL_TRANSACTIONS]);
@@ -42,52 +45,18 @@ static int apply(struct server *s, const char *topic, const struct topic_config 
         return replica_manager_set_topic_config(s->replicas, topic, &config);
 }
 
-static void on_topic_config(const char *topic, const struct topic_config *c, void *userdata)
+static void on_topic(const char *topic, const struct layer_view *own, void *userdata)
 {
         struct server *s = userdata;
 
-        if (s->state >= SERVER_STOPPING)
-                return;
-        if ((c ? apply(s, topic, c) : replica_manager_set_topic_config(s->replicas, topic, NULL)) < 0)
+        if (s->state < SERVER_STOPPING && apply(s, topic, own) < 0)
                 no_memory_exit("topic settings");
-}
-
-static void tell_controller(struct server *s)
-{
-        if (s->dynamic.unread)
-                controller_on_broker_settings(s->controller, 0, false);
-        else
-                controller_on_broker_settings(s->controller, s->topic_defaults.min_insync_replicas,
-                                              allows_unclean(&s->topic_defaults));
-}
-
-static void on_broker_change(const char *name, void *userdata)
-{
-        struct server *s = userdata;
-
-        broker_configs_changed(s->broker_configs, name);
-        tell_controller(s);
-}
-
-static void on_topic_change(const char *topic, void *userdata)
-{
-        struct server *s = userdata;
-
-        controller_on_topic_settings(s->controller, topic);
-}
-
-static void on_reading(void *userdata)
-{
-        struct server *s = userdata;
-
-        topic_configs_pause(s->topic_configs);
 }
 
 /* Returns whether the topic defaults changed. */
 static bool adopt(struct server *s, const struct broker_dynamic *c)
 {
-        bool defaults_changed = c->unread != s->dynamic.unread ||
-                                c->retention_unknown != s->dynamic.retention_unknown ||
+        bool defaults_changed = c->retention_unknown != s->dynamic.retention_unknown ||
                                 memcmp(c->values, s->dynamic.values, sizeof(c->values)) != 0;
         bool throttles_changed = c->leader_throttle != s->dynamic.leader_throttle ||
                                  c->follower_throttle != s->dynamic.follower_throttle;
@@ -104,50 +73,31 @@ static bool adopt(struct server *s, const struct broker_dynamic *c)
                             SL_INT("min_isr", s->topic_defaults.min_insync_replicas));
         if (throttles_changed)
                 replica_manager_set_throttles(s->replicas, c->leader_throttle, c->follower_throttle);
-        if (defaults_changed)
-                tell_controller(s);
         return defaults_changed;
 }
 
-static void on_broker_config(int r, const struct broker_dynamic *c, void *userdata)
+static bool on_defaults(const struct settings_view *v, void *userdata)
 {
         struct server *s = userdata;
-        struct broker_dynamic previous = s->dynamic;
-        struct topic_config defaults;
-        bool session_ended = zk_session_has_ended(r);
+        const struct replication_settings before = s->replication_defaults;
+        const struct replication_settings file = {.min_isr = s->config->min_insync_replicas,
+                                                  .unclean = s->config->unclean_leader_election};
+        struct broker_dynamic dynamic;
         bool changed;
 
-        previous.retention_unknown = previous.unread = true;
-        changed = !session_ended && s->state < SERVER_STOPPING && adopt(s, c ? c : &previous);
-        defaults = s->topic_defaults;
-        if (s->dynamic.unread)
-                defaults.min_insync_replicas = INT32_MAX; /* all replicas satisfy any value */
-        topic_configs_resume(s->topic_configs, changed ? &defaults : NULL, s->dynamic.retention_unknown);
-        server_on_settings_read(s, session_ended);
+        if (s->state >= SERVER_STOPPING)
+                return false;
+        layered_defaults(v, s->config->broker_id, &dynamic);
+        changed = adopt(s, &dynamic);
+        s->replication_defaults = replication_defaults(file, v);
+        server_update_registration(s);
+        return changed || !replication_settings_equal(before, s->replication_defaults);
 }
 
 int server_start_configs(struct server *s)
 {
-        struct topic_configs_options o = {
-                .zk = s->zk,
-                .loop = s->control_loop,
-                .on_config = on_topic_config,
-                .on_broker_change = on_broker_change,
-                .on_topic_change = on_topic_change,
-                .userdata = s,
-        };
-        const struct broker_configs_options b = {
-                .zk = s->zk,
-                .loop = s->control_loop,
-                .broker_id = s->config->broker_id,
-                .on_reading = on_reading,
-                .on_config = on_broker_config,
-                .userdata = s,
-        };
-        int r;
+        const struct subscription_ops ops = {.on_defaults = on_defaults, .on_topic = on_topic, .userdata = s};
 
         topic_config_defaults(s->config, NULL, &s->topic_defaults);
-        o.defaults = s->topic_defaults;
-        r = topic_configs_new(&o, &s->topic_configs);
-        return r < 0 ? r : broker_configs_new(&b, &s->broker_configs);
+        return subscription_new(s->mirror, s->control_loop, &ops, &s->settings);
 }

@@ -1,4 +1,4 @@
-/* Passes topic and broker settings from ZooKeeper to the replicas and the controller. Control loop. */
+/* Passes topic and broker settings from the mirror to the replicas. Control loop. */
 #pragma once
 
 #include "server/server_internal.h"

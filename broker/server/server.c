@@ -394,14 +394,15 @@ static int prepare_topics(const struct api_topic *topics, size_t n, void (*fn)(v
 {
         struct server *s = userdata;
 
-        return topic_configs_prepare(s->topic_configs, topics, n, fn, fn_userdata);
+        subscription_add(s->settings, topics, n, fn, fn_userdata);
+        return 0;
 }
 
 static void topic_left(void *userdata, const char *topic)
 {
         struct server *s = userdata;
 
-        topic_configs_forget(s->topic_configs, topic);
+        subscription_remove(s->settings, topic);
 }
 
 /* --- tables of the above, for startup.c --- */

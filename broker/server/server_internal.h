@@ -12,7 +12,7 @@
 #include "health/monitor.h"
 #include "security/store.h"
 #include "server/blocking.h"
-#include "config/broker_configs.h"
+#include "config/settings.h"
 #include "controller/controller.h"
 #include "server/census.h"
 #include "server/clock_check.h"
@@ -33,7 +33,7 @@
 #include "server/session_core.h"
 #include "server/state_change_log.h"
 #include "server/turn_away.h"
-#include "config/topic_configs.h"
+#include "mirror/subscription.h"
 #include "txn/coordinator.h"
 #include "zk/producer_ids.h"
 #include "zk/registration.h"
@@ -95,8 +95,9 @@ struct server {
         struct backup loaded_backup, loaded_rival; /* until the keeper takes them */
         struct keeper *keeper;
         int64_t checked_session; /* of its latest check */
-        struct topic_configs *topic_configs;
-        struct broker_configs *broker_configs;
+        struct mirror *mirror;
+        struct subscription *settings; /* of the topics with a replica here */
+        struct replication_settings replication_defaults;
         struct broker_dynamic dynamic;      /* in force */
         pthread_mutex_t dynamic_lock;       /* the controller's thread reads it too */
         struct topic_config topic_defaults; /* by it and the file */
@@ -184,7 +185,8 @@ void server_free_health(struct server *s);          /* after the ZooKeeper clien
 int server_init_session(struct server *s) must_check;
 struct keeper_options server_keeper_options(struct server *s);
 void server_connect(struct server *s);
-void server_on_settings_read(struct server *s, bool session_ended);
+/* Publishes the default min.insync.replicas, if it has changed. */
+void server_update_registration(struct server *s);
 void server_on_zk_event(enum zk_event e, void *userdata);
 
 /* shutdown.c */

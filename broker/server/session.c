@@ -110,7 +110,7 @@ static void on_registered(const struct zk_registration_result *res, void *userda
         log_manager_add_broker_epoch(s->logs, res->broker_epoch);
         replica_manager_set_broker_epoch(s->replicas, res->broker_epoch);
         api_control_resume(s->api); /* requests for an older epoch are now told from those for this one */
-        topic_configs_on_session(s->topic_configs);
+        server_update_registration(s);
         keeper_resume(s->keeper);
         producer_ids_reserve(s->producer_ids);
         dir_report_on_session(s->dir_report);
@@ -176,7 +176,7 @@ static void on_republished(const struct zk_result *res, void *userdata)
                 return;
         s->registered_min_isr = 0;
         if (res->r == -ECONNRESET || res->r == -ETIMEDOUT)
-                broker_configs_changed(s->broker_configs, NULL);
+                server_update_registration(s);
         else if (!zk_session_has_ended(res->r))
                 slog_warning(
                         "registration-outdated",
@@ -207,18 +207,20 @@ static void republish(struct server *s)
                 on_republished(&(struct zk_result){.r = -ENOMEM}, s);
 }
 
-void server_on_settings_read(struct server *s, bool session_ended)
+void server_update_registration(struct server *s)
 {
-        bool awaited = s->awaits_settings, usable = !session_ended && s->state < SERVER_STOPPING;
-
-        s->awaits_settings = false;
-        if (awaited && usable)
-                register_now(s);
-        else if (awaited)
-                s->registering = false;
-        else if (usable && atomic_load(&s->broker_epoch) >= 0 &&
-                 s->registered_min_isr != s->topic_defaults.min_insync_replicas)
+        if (s->state < SERVER_STOPPING && atomic_load(&s->broker_epoch) >= 0 &&
+            s->registered_min_isr != s->topic_defaults.min_insync_replicas)
                 republish(s);
+}
+
+static void on_defaults_read(void *userdata)
+{
+        struct server *s = userdata;
+
+        if (s->awaits_settings && s->state < SERVER_STOPPING)
+                register_now(s);
+        s->awaits_settings = false;
 }
 
 /* @id "": ZooKeeper knows no cluster yet. The logs of one cluster must not be offered to another. */
@@ -310,7 +312,7 @@ static void on_zookeeper_checked(const struct keeper_result *result, void *userd
         }
         /* Dynamic defaults must hold before the first replica or election. */
         s->registering = s->awaits_settings = true;
-        broker_configs_changed(s->broker_configs, NULL);
+        subscription_read_defaults(s->settings, on_defaults_read, s);
 }
 
 static const char *backup_dir(size_t i, void *userdata)
@@ -332,6 +334,7 @@ static uint64_t each_reassigned(uint64_t since, void (*fn)(const char *topic, vo
 struct keeper_options server_keeper_options(struct server *s)
 {
         return (struct keeper_options){.zk = s->zk,
+                                       .mirror = s->mirror,
                                        .loop = s->control_loop,
                                        .broker_id = s->config->broker_id,
                                        .cluster_id = s->cluster_id,
@@ -430,7 +433,7 @@ static void attempt_failed(struct server *s, const char *why)
         (void)snprintf(reason, sizeof(reason), "%s", why);
         metric_add(&attempts_failed, 1);
         zk_abandon(s->zk);
-        s->registering = false;
+        s->registering = s->awaits_settings = false;
         loop_timer_disarm(s->retry_timer);
         loop_timer_disarm(s->attempt_timer);
         next_attempt(s, reason);
@@ -478,7 +481,7 @@ static void on_session_lost(struct server *s, const char *why)
         bool registered = epoch >= 0;
         int32_t n;
 
-        s->registering = false;
+        s->registering = s->awaits_settings = false;
         loop_timer_disarm(s->retry_timer);
         loop_timer_disarm(s->attempt_timer);
         metric_set(&lost, 1);
@@ -523,6 +526,8 @@ void server_on_zk_event(enum zk_event e, void *userdata)
         switch (e) {
         case ZK_CONNECTED:
                 publish_ticket(s);
+                if (s->mirror)
+                        mirror_wake(s->mirror);
                 if (s->security)
                         security_store_on_connected(s->security);
                 controller_on_session(s->controller, e);

@@ -236,7 +236,8 @@ static int new_zookeeper(struct server *s)
         };
 
         zk_metrics_register();
-        return zk_new(&o, &s->zk);
+        return zk_new(&o, &s->zk)
+                       ?: mirror_new(s->zk, s->config->broker_id, s->loaded_backup.znodes, &s->mirror);
 }
 
 static int start_controller(struct server *s)
@@ -245,6 +246,7 @@ static int start_controller(struct server *s)
         struct controller_options o = {
                 .broker_id = c->broker_id,
                 .zk = s->zk,
+                .mirror = s->mirror,
                 .inter_broker_listener = broker_config_inter_broker(c)->name,
                 .default_num_partitions = c->num_partitions,
                 .default_replication_factor = (int16_t)c->default_replication_factor,
@@ -280,7 +282,7 @@ static int start_helpers(struct server *s)
         if (r == 0)
                 r = keeper_new(&keeper, &s->loaded_backup, &s->loaded_rival, &s->keeper);
         if (r == 0)
-                r = security_store_new(s->zk,
+                r = security_store_new(s->zk, s->mirror,
                                        &(struct security_options){is_set(s->config->authorizer),
                                                                   s->config->allow_if_no_acl,
                                                                   s->listening.uses_scram},

@@ -117,6 +117,7 @@ static void stop_serving(struct server *s)
         if (s->security)
                 security_store_stop(s->security);
         keeper_stop(s->keeper, s->deregistered);
+        mirror_stop(s->mirror);
         s->link = controller_link_free(s->link);
         s->admin_link = controller_link_free(s->admin_link);
         s->producer_ids = producer_ids_free(s->producer_ids);
@@ -142,10 +143,10 @@ static void free_modules(struct server *s)
         s->controller = controller_free(s->controller);
         for (int i = 0; i < s->n_net_loops; i++)
                 s->net_loops[i] = loop_free(s->net_loops[i]);
-        s->topic_configs = topic_configs_free(s->topic_configs);
+        s->settings = subscription_free(s->settings);
         for (int i = 0; i < N_INTERNAL_TOPICS; i++)
                 s->coordinator_topics[i] = coordinator_topic_free(s->coordinator_topics[i]);
-        s->broker_configs = broker_configs_free(s->broker_configs);
+        s->mirror = mirror_free(s->mirror);
         s->api = api_free(s->api); /* answers the controller's requests that nobody served any more */
         s->replicas = replica_manager_free(s->replicas);
         s->dir_report = dir_report_free(s->dir_report);

@@ -102,9 +102,6 @@ void zk_metrics_register(void); /* stepdown_zk_*; once, at start-up */
  */
 int zk_get(struct zk *z, struct loop *loop, const char *path, zk_watch_fn watch, zk_fn fn, void *userdata)
         must_check;
-/* As zk_get(), but a quorum confirms -ENOENT with a transaction. A sync involves only the leader, which may
- * have been replaced during a pause. For a caller that acts on an absence which no watch would correct. */
-int zk_get_proven(struct zk *z, struct loop *loop, const char *path, zk_fn fn, void *userdata) must_check;
 int zk_exists(struct zk *z, struct loop *loop, const char *path, zk_watch_fn watch, zk_fn fn, void *userdata)
         must_check;
 int zk_children(struct zk *z, struct loop *loop, const char *path, zk_watch_fn watch, zk_fn fn,

@@ -61,11 +61,6 @@ int zk_admin_create_parents(struct zk_admin *z, const char *path)
         return -ENOTSUP;
 }
 
-int zk_admin_sync(struct zk_admin *z)
-{
-        return -ENOTSUP;
-}
-
 int zk_admin_create_chroot(struct zk_admin *z)
 {
         return -ENOTSUP;

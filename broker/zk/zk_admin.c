@@ -244,6 +244,8 @@ static void on_read(const struct zk_result *res, void *userdata)
                 v->version = res->stat.version;
                 v->cversion = res->stat.cversion;
                 v->czxid = res->stat.czxid;
+                v->mzxid = res->stat.mzxid;
+                v->has_data = res->data;
                 v->created_ms = res->stat.ctime_ms;
                 v->changed_ms = res->stat.mtime_ms;
                 v->n_children = res->stat.num_children;
@@ -327,14 +329,6 @@ int zk_admin_children(struct zk_admin *z, const char *path, struct arena *a, cha
 static void on_done(const struct zk_result *res, void *userdata)
 {
         call_end_one(userdata, res->r);
-}
-
-int zk_admin_sync(struct zk_admin *z)
-{
-        struct call c = {.z = z, .open = 1};
-        int r = z->attached && !zk_is_connected(z->zk) ? -ENOTCONN : zk_sync(z->zk, z->loop, on_done, &c);
-
-        return explain(z, "read", "/", r == 0 ? call_wait(&c) : r);
 }
 
 static int create_absolute(struct zk_admin *z, const char *full, const char *data)

@@ -30,7 +30,8 @@ struct zk_value {
         const char *data; /* NUL-terminated, never NULL when r is 0 */
         size_t len;
         int32_t version, cversion, n_children;
-        int64_t czxid, created_ms, changed_ms;
+        bool has_data; /* false if it was created with none, which differs from an empty text */
+        int64_t czxid, mzxid, created_ms, changed_ms;
 };
 /* Read many nodes, pipelined. Values live in @a. 0 when each was read or does not exist, else the first other
  * error. -EPERM means that all other reads have succeeded. */
@@ -40,8 +41,6 @@ int zk_admin_get_all(struct zk_admin *z, const char *const *paths, size_t n, str
 int zk_admin_get(struct zk_admin *z, const char *path, struct arena *a, struct zk_value *ret) must_check;
 int zk_admin_children(struct zk_admin *z, const char *path, struct arena *a, char ***ret, size_t *ret_n)
         must_check;
-/* Later reads see every write that was committed before, even at a server that lags. */
-int zk_admin_sync(struct zk_admin *z) must_check;
 /* Creates missing parents. -EEXIST without a sentence. */
 int zk_admin_create(struct zk_admin *z, const char *path, const char *data) must_check;
 int zk_admin_create_parents(struct zk_admin *z, const char *path) must_check;

@@ -28,6 +28,7 @@
 #define ZNODE_USERS                "/config/users"
 #define ZNODE_CONFIG_CHANGES       "/config/changes"
 #define ZNODE_CONFIG_CHANGE_PREFIX "/config/changes/config_change_"
+#define ZNODE_RECOVERY             "/stepdown/recovery"
 #define ZNODE_CLUSTER_ID           "/cluster/id"
 #define ZNODE_PRODUCER_IDS         "/latest_producer_id_block"
 

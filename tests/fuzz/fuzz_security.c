@@ -4,6 +4,7 @@
 
 #include "auth/sasl.h"
 #include "base/properties.h"
+#include "mirror/feed_core.h"
 #include "security/acl_znodes.h"
 #include "security/quota_znodes.h"
 #include "security/users.h"
@@ -67,12 +68,14 @@ static void read_quota(const char *text)
 static void read_notification(enum feed_kind kind, const char *text)
 {
         cleanup_with(freep) char *path = NULL;
-        struct record_cache cache = {0};
+        struct mirror_core mirror;
 
         if (notification_decode(kind, text, strlen(text), &path) < 0)
                 return;
         FUZZ_CHECK(path[0] == '/');
-        record_cache_forget(&cache, path);
+        FUZZ_CHECK(mirror_core_init(&mirror, 1) == 0 && mirror_core_recall(&mirror, path, text) == 0);
+        (void)mirror_core_forget(&mirror, path);
+        mirror_core_done(&mirror);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

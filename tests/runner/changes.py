@@ -60,7 +60,7 @@ COVERAGE = {
     "broker/*shutdown_copy* broker/replica/last_records*": cluster("records_at_risk"),
     "broker/controller/model/standing* broker/controller/model/conditions* sidecar/core/proof*":
         cluster("needed_replica records_at_risk"),
-    "broker/zk/zk_barrier.c broker/zk/zk_proven.c broker/*topic_configs* broker/*topic_settings.c":
+    "broker/zk/zk_barrier.c broker/mirror/* broker/config/layered* broker/*topic_settings.c":
         cluster("paused_zookeeper unknown_settings"),
     "broker/api/forward* broker/api/relay* broker/api/metadata.c broker/replica/*fetch* broker/replica/read_replica*":
         cluster("forwarding follower_reads"),

@@ -20,6 +20,7 @@
 #include "base/metrics.h"
 #include "base/slog.h"
 #include "controller/controller.h"
+#include "mirror/subscription.h"
 #include "controller/engine/events.h"
 #include "controller/model/context.h"
 #include "controller/model/shutdown_copy_core.h"
@@ -78,11 +79,6 @@ struct brokers {
         struct list waiting,
                 waiting_next; /* broker_waiter: to be run when a read begun after them has ended */
         struct loop_timer *retry;
-};
-
-struct topic_settings {
-        size_t reading;
-        size_t left; /* partitions below this index: their topics are still to be read */
 };
 
 struct reported {
@@ -144,10 +140,10 @@ struct controller {
         struct list moving; /* ctx_partition whose reassignment has something to be done */
         struct dir_events dir_events;
         struct reported health;
-        struct topic_settings settings;
-        bool defaults_unknown;     /* this broker cannot read its dynamic settings */
-        struct shutdown shutdown;  /* announced in every UpdateMetadata */
-        struct map *topic_watches; /* topic name -> watched; of any term */
+        struct subscription *settings;
+        struct replication_settings defaults; /* of topics, on this broker */
+        struct shutdown shutdown;             /* announced in every UpdateMetadata */
+        struct map *topic_watches;            /* topic name -> watched; of any term */
         size_t topic_watch_bytes;
         size_t topic_poll; /* the partition index at which the search for unwatched topics goes on */
         struct loop_task progress_task;
@@ -411,9 +407,10 @@ void topic_changed(struct controller *c, const char *topic); /* its watch has fi
 void topic_poll(struct controller *c);                       /* look at some that are not watched */
 
 /* --- topic_settings.c --- */
-void topic_settings_take(const struct controller *c, struct ctx_topic *t, const struct znode_config *config);
+int topic_settings_init(struct controller *c) must_check;
+/* Returns whether they have changed. */
+bool topic_settings_take(const struct controller *c, struct ctx_topic *t, const struct layer_view *own);
 void topic_settings_tick(struct controller *c);
-void topic_settings_on_read(const struct controller *c, struct ctx_topic *t, const struct zk_result *res);
 void topic_settings_forget(struct controller *c);
 
 /* --- znode_tree.c --- */

@@ -16,6 +16,8 @@ struct job {
         size_t n_parts, parts_capacity, next_part;
         size_t pending;
         loader_done_fn done;
+        struct controller *controller; /* once the settings are requested, as is the term */
+        uint64_t term;
 };
 
 struct job_op {
@@ -72,22 +74,40 @@ static bool repeat(const struct zk_result *res)
 
 /* --- topics and their configuration --- */
 
-static void on_config(struct controller *c, const struct zk_result *res, void *arg)
+static void on_settings(void *userdata)
 {
-        struct job_op *op = arg;
-        struct job *j = op->job;
-        struct ctx_topic *t = ctx_topic(&c->ctx, op->name);
-        char path[ZNODE_PATH_SIZE];
+        struct job *j = userdata;
 
         j->pending--;
-        if (repeat(res)) {
-                znode_path_topic_config(op->name, path);
-                (void)op_read(c, j, path, on_config, op->name, NULL);
-        } else if (t) {
-                topic_settings_on_read(c, t, res);
+        if (j->term == j->controller->term)
+                job_pump(j->controller, j);
+        else if (j->pending == 0)
+                job_free(j);
+}
+
+/* Runs beside the reads of the partition states. */
+static int follow_settings(struct controller *c, struct job *j)
+{
+        cleanup_with(freep) struct api_topic *topics = calloc(j->n_names + 1, sizeof(*topics));
+        size_t n = 0;
+
+        if (!topics) {
+                ctl_resign_soon(c, "out of memory while reading topics");
+                return -ENOMEM;
         }
-        free(op);
-        job_pump(c, j);
+        for (size_t i = 0; i < j->n_names; i++) {
+                const struct ctx_topic *t = ctx_topic(&c->ctx, j->names[i]);
+
+                if (t)
+                        topics[n++] = (struct api_topic){t->name, t->id, true};
+        }
+        j->controller = c;
+        j->term = c->term;
+        if (n > 0) {
+                j->pending++;
+                subscription_add(c->settings, topics, n, on_settings, j);
+        }
+        return 0;
 }
 
 static int hold_partitions(struct job *j, struct ctx_topic *t)
@@ -152,7 +172,7 @@ static int add_topic(struct controller *c, struct job *j, char *name, const stru
         if (r < 0)
                 return r;
         t->version = res->stat.version;
-        topic_settings_take(c, t, &(struct znode_config){0});
+        (void)topic_settings_take(c, t, &(struct layer_view){0});
         return hold_partitions(j, t);
 }
 
@@ -224,7 +244,6 @@ static void on_topic(struct controller *c, const struct zk_result *res, void *ar
 {
         struct job_op *op = arg;
         struct job *j = op->job;
-        char path[ZNODE_PATH_SIZE];
         int first;
 
         j->pending--;
@@ -235,12 +254,8 @@ static void on_topic(struct controller *c, const struct zk_result *res, void *ar
                 /* it comes back */
         } else if (repeat(res)) {
                 (void)op_read(c, j, NULL, on_topic, op->name, NULL);
-        } else if (res->r == 0) {
-                znode_path_topic_config(op->name, path);
-                if (add_topic(c, j, op->name, res) < 0)
-                        ctl_resign_soon(c, "out of memory for a topic");
-                else
-                        (void)op_read(c, j, path, on_config, op->name, NULL);
+        } else if (res->r == 0 && add_topic(c, j, op->name, res) < 0) {
+                ctl_resign_soon(c, "out of memory for a topic");
         }
         free(op);
         job_pump(c, j);
@@ -346,6 +361,8 @@ static void job_pump(struct controller *c, struct job *j)
                         return;
         }
         if (j->next_name < j->n_names || (j->next_part == 0 && j->pending > 0))
+                return;
+        if (!j->controller && follow_settings(c, j) < 0)
                 return;
         while (j->pending < LOADER_MAX_READS && j->next_part < j->n_parts) {
                 struct ctx_partition *p = j->parts[j->next_part++];

@@ -18,11 +18,8 @@
 #include "controller/topics/topics_internal.h"
 #include "wire/error.h"
 
-#define MAX_TRIES      20
-#define MAX_RESOURCES  10000
-#define PURGE_AFTER_MS (15 * 60 * 1000) /* Kafka's: who has not looked by then has lost its session */
-#define PURGE_EVERY_MS (60 * 1000)
-#define PURGE_AT_ONCE  500
+#define MAX_TRIES     20
+#define MAX_RESOURCES 10000
 
 struct config_request;
 
@@ -104,52 +101,6 @@ int16_t config_check_new_topic(struct controller *c, const struct znode_config *
                                   &(struct znode_config){0}, config, error);
 }
 
-/* --- old notifications --- */
-
-static void on_notification(struct controller *c, const struct zk_result *res, void *arg)
-{
-        if (res->r == 0 && clock_real_ms() - res->stat.ctime_ms > PURGE_AFTER_MS)
-                (void)!ctl_zk_delete(c, arg, -1, ctl_zk_ignore, NULL); /* the next purge tries again */
-        free(arg);
-}
-
-static int compare_names(const void *a, const void *b)
-{
-        return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
-static void on_notifications(struct controller *c, const struct zk_result *res, void *arg)
-{
-        cleanup_with(freep) const char **names = calloc(res->n_children + 1, sizeof(*names));
-
-        (void)arg;
-        if (res->r < 0 || !names)
-                return;
-        for (size_t i = 0; i < res->n_children; i++)
-                names[i] = res->children[i];
-        qsort(names, res->n_children, sizeof(*names), compare_names); /* the oldest first */
-        for (size_t i = 0; i < MIN(res->n_children, (size_t)PURGE_AT_ONCE); i++) {
-                char *path = NULL;
-
-                if (asprintf(&path, ZNODE_CONFIG_CHANGES "/%s", names[i]) < 0 ||
-                    ctl_zk_exists_arg(c, path, N_CTL_WATCHES, on_notification, path, NULL) < 0) {
-                        free(path);
-                        return;
-                }
-        }
-}
-
-/* Who writes them also clears them away: in a cluster of ours alone nobody else does. */
-static void purge(struct controller *c)
-{
-        int64_t now = loop_now_ms(c->loop);
-
-        if (now < c->topics->config_purge_at_ms)
-                return;
-        c->topics->config_purge_at_ms = now + PURGE_EVERY_MS;
-        (void)!ctl_zk_children(c, ZNODE_CONFIG_CHANGES, N_CTL_WATCHES, on_notifications, NULL);
-}
-
 /* --- writing --- */
 
 static void read_config(struct controller *c, struct config_item *it);
@@ -179,7 +130,7 @@ static void on_written(struct controller *c, const struct zk_result *res, void *
         if (res->r == 0) {
                 slog_notice("config-changed", "a configuration was changed", SL_STR("entity", it->entity),
                             SL_INT("settings", it->in->configs.n));
-                purge(c);
+                mirror_purge(c->o.mirror, FEED_CONFIGS);
                 item_done(it, KAFKA_NONE, NULL);
         } else if (at == OP_CHECK) {
                 ctl_resign_soon(c, "a configuration change was fenced: another controller was elected");
@@ -421,7 +372,6 @@ static void run(struct controller *c, struct ctl_call *call, bool active)
 
 void configs_forget(struct controller *c)
 {
-        c->topics->config_purge_at_ms = 0;
         while (!list_empty(&c->topics->configs)) {
                 struct config_request *q = list_entry(c->topics->configs.next, struct config_request, w.node);
 

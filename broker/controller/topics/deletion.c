@@ -37,6 +37,7 @@ void deletion_forget_topic(struct controller *c, struct ctx_topic *t)
                 alter_abandon(c, p, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
                 partition_set_state(c, p, PARTITION_NONEXISTENT);
         }
+        subscription_remove(c->settings, t->name);
         ctx_topic_forget(&c->ctx, t);
 }
 

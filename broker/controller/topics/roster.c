@@ -84,7 +84,7 @@ static void save(struct controller *c, struct roster_store *s)
                 {.type = s->exists ? ZK_OP_SET : ZK_OP_CREATE, .path = ZNODE_ROSTER, .version = -1}};
 
         s->stored.controller_epoch = c->epoch;
-        s->stored.min_isr = c->o.default_min_insync_replicas;
+        s->stored.min_isr = c->defaults.min_isr;
         if (znode_roster_encode(&s->stored, loop_now_ms(c->loop), &text) == 0)
                 ops[1].data = buf_cstr(&text);
         s->is_writing = ops[1].data && ctl_zk_multi(c, ops, ARRAY_SIZE(ops), on_written, NULL, NULL) == 0;
@@ -98,7 +98,7 @@ void roster_tick(struct controller *c)
         if (!ctl_is_active(c) || !roster_current(c) || s->is_writing || loop_now_ms(c->loop) < s->retry_ms)
                 return;
         if ((s->stored.roster.has_changed || s->stored.controller_epoch != c->epoch ||
-             s->stored.min_isr != c->o.default_min_insync_replicas) &&
+             s->stored.min_isr != c->defaults.min_isr) &&
             ctl_lease(c))
                 save(c, s);
 }

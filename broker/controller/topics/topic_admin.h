@@ -19,12 +19,11 @@ struct topic_admin {
         struct list deletions; /* delete_request */
         int n_waiting;         /* requests of all kinds, and how many partitions those that create want */
         int64_t partitions_waiting;
-        struct map *claimed;        /* topic_name_fold() of a name that is being written -> its create_item */
-        struct list elections;      /* elect_request */
-        struct list growths;        /* grow_request */
-        struct list moves;          /* reassign_request */
-        struct list configs;        /* config_request */
-        int64_t config_purge_at_ms; /* old notifications of configuration changes are not looked for before */
+        struct map *claimed;   /* topic_name_fold() of a name that is being written -> its create_item */
+        struct list elections; /* elect_request */
+        struct list growths;   /* grow_request */
+        struct list moves;     /* reassign_request */
+        struct list configs;   /* config_request */
         uint64_t moves_pass;
         struct tool_znode elections_znode, moves_znode;
         struct loop_timer *rebalance;

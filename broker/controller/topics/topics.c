@@ -72,7 +72,8 @@ static void begin_waiting(struct controller *c, struct create_item *it)
         }
         topics_release(c, it); /* the context has it now */
         t = ctx_topic(&c->ctx, it->name);
-        topic_settings_take(c, t, &it->config);
+        (void)topic_settings_take(c, t, &(struct layer_view){.config = it->config});
+        subscription_add(c->settings, &(struct api_topic){t->name, t->id, true}, 1, NULL, NULL);
         topic_reread(c, t); /* from now on whoever writes its znode is noticed */
         slog_notice("topic-created", "a topic was created", SL_STR("topic", it->name),
                     SL_INT("partitions", it->topic.n_partitions),

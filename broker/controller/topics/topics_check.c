@@ -131,7 +131,7 @@ static int16_t place(struct controller *c, struct create_item *it, char error[AS
                                                                        : it->in->replication_factor,
         };
         const int32_t min_isr = znode_roster_min_isr(
-                &it->config, c->defaults_unknown ? INT32_MAX : c->o.default_min_insync_replicas);
+                &it->config, c->defaults.min_isr_unknown ? INT32_MAX : c->defaults.min_isr);
         const struct roster *roster = roster_current(c);
         enum assignment_fault fault;
         uint32_t start[2] = {0, 0};

@@ -10,8 +10,6 @@ foreach name, wrapped : {
     'security': [],
     'session_core': [],
     'settings': [],
-    'topic_configs': ['zk_get', 'zk_get_proven', 'zk_children', 'zk_delay'],
-    'zk_batcher': ['zk_get_proven'],
     'znode_health': [],
 }
     link_args = []

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "backup/recent_core.h"
-#include "security/notification_core.h"
+#include "mirror/feed_core.h"
 
 static struct backup_marks marks;
 static struct backup recorded, lagging;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "mirror/mirror.h"
 #include "wire/alter_partition.h"
 #include "wire/create_topics.h"
 #include "wire/delete_topics.h"
@@ -150,6 +151,8 @@ void node_start(struct cluster *c, int32_t id, enum node_kind kind)
                                                .default_min_insync_replicas = fixture_min_isr,
                                                .slot_lease_ms = SLOT_LEASE_MS};
 
+                assert_int_equal(mirror_new(o.zk, id, NULL, &n->mirror), 0);
+                o.mirror = n->mirror;
                 assert_int_equal(controller_new(&o, NULL, &n->controller), 0);
                 assert_int_equal(controller_start(n->controller), 0);
         }
@@ -163,8 +166,10 @@ void node_stop(struct cluster *c, int32_t id)
         if (!n->client)
                 return;
         controller_stop(n->controller);
+        mirror_stop(n->mirror);
         n->client->z = zk_free(n->client->z);
         n->controller = controller_free(n->controller);
+        n->mirror = mirror_free(n->mirror);
         client_free(n->client);
         n->broker = fake_broker_free(n->broker);
         if (n->proxy)

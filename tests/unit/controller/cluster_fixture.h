@@ -16,6 +16,7 @@ struct node {
         int32_t id;
         struct client *client; /* its session */
         struct fake_broker *broker;
+        struct mirror *mirror;
         struct controller *controller; /* NULL: a broker that stands for no election */
         int64_t epoch;
         struct proxy *proxy; /* between it and ZooKeeper; NULL: direct */

@@ -341,7 +341,9 @@ static void the_gate_follows_min_insync_replicas(void **state)
         while (leader_proposes(c, "t", two_three, 2) != KAFKA_NONE)
                 continue;
         set_config("min.insync.replicas", "2");
-        controller_on_topic_settings(c->nodes[1].controller, "t");
+        assert_int_equal(do_create(c->admin, ZNODE_CONFIG_CHANGE_PREFIX "0000000000",
+                                   "{\"version\":2,\"entity_path\":\"topics/t\"}", false),
+                         0);
         wait_until(is_held_up, NULL);
 }
 
@@ -359,7 +361,7 @@ static void an_unclean_election_is_a_matter_of_the_topic(void **state)
         wait_leader(c, "t", 0, -1);
         wait_leader(c, "u", 0, -1);
         set_config("unclean.leader.election.enable", "true");
-        controller_on_topic_settings(c->nodes[1].controller, NULL); /* it is not known whose */
+        assert_int_equal(do_create(c->admin, ZNODE_CONFIG_CHANGES "/of-no-topic", NULL, false), 0);
         wait_leader(c, "t", 0, 3);
         assert_int_equal(state_of(c, "u", 0).leader, -1);
         begin_another_term();

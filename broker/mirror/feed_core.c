@@ -1,4 +1,4 @@
-#include "security/notification_core.h"
+#include "mirror/feed_core.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -1,0 +1,301 @@
+#include "mirror/mirror_core.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+/* Assignments come first: a topic that has been listed then has its settings, which are created before it. */
+static const struct {
+        const char *path;
+        enum mirror_scope scope;
+        int depth;
+} roots[] = {
+        {ZNODE_TOPICS, MIRROR_TOPICS, 1},
+        {ZNODE_CONFIG_TOPICS, MIRROR_TOPICS, 1},
+        {ZNODE_CONFIG_BROKERS, MIRROR_BROKERS, 1},
+        {ZNODE_USERS, MIRROR_CLIENTS, 3},
+        {"/config/clients", MIRROR_CLIENTS, 1},
+        {"/config/ips", MIRROR_CLIENTS, 1},
+        {"/kafka-acl", MIRROR_ACLS, 2},
+        {"/kafka-acl-extended", MIRROR_ACLS, 3},
+};
+
+static struct mirror_node *add_node(struct mirror_core *c, struct mirror_node *parent, const char *path,
+                                    enum mirror_scope scope, int depth)
+{
+        size_t size = strlen(path) + 1;
+        cleanup_with(freep) struct mirror_node *n = malloc(sizeof(*n) + size);
+
+        if (!n || map_put_str(c->nodes, path, n) < 0)
+                return NULL;
+        *n = (struct mirror_node){.parent = parent, .value.r = -EAGAIN, .scope = scope, .depth = depth};
+        memcpy(n->path, path, size);
+        list_init(&n->children);
+        list_push_back(parent ? &parent->children : &c->roots, &n->sibling);
+        return TAKE_PTR(n);
+}
+
+static void free_node(struct mirror_core *c, struct mirror_node *n)
+{
+        list_for_each_safe (it, next, &n->children)
+                free_node(c, list_entry(it, struct mirror_node, sibling));
+        (void)map_remove_str(c->nodes, n->path);
+        list_remove(&n->sibling);
+        free((char *)n->value.data);
+        free(n->last_valid);
+        free(n);
+}
+
+const char *mirror_node_name(const struct mirror_node *n)
+{
+        return strrchr(n->path, '/') + 1;
+}
+
+struct mirror_node *mirror_core_find(const struct mirror_core *c, const struct mirror_node *parent,
+                                     const char *name)
+{
+        char path[ZNODE_PATH_SIZE];
+        int len = snprintf(path, sizeof(path), "%s/%s", parent->path, name);
+
+        return len < (int)sizeof(path) ? map_get_str(c->nodes, path) : NULL;
+}
+
+struct mirror_node *mirror_core_child(struct mirror_core *c, struct mirror_node *parent, const char *name)
+{
+        cleanup_with(freep) char *path = malloc(strlen(parent->path) + strlen(name) + 2);
+
+        assert(parent->depth > 0);
+        if (!path)
+                return NULL;
+        stpcpy(stpcpy(stpcpy(path, parent->path), "/"), name);
+        return map_get_str(c->nodes, path) ?: add_node(c, parent, path, parent->scope, parent->depth - 1);
+}
+
+int mirror_core_init(struct mirror_core *c, int32_t broker)
+{
+        struct mirror_node *brokers;
+        char name[12];
+
+        *c = (struct mirror_core){.nodes = map_new()};
+        list_init(&c->roots);
+        for (size_t i = 0; i < ARRAY_SIZE(roots); i++)
+                if (!c->nodes || !add_node(c, NULL, roots[i].path, roots[i].scope, roots[i].depth))
+                        return -ENOMEM;
+        c->assignments = map_get_str(c->nodes, ZNODE_TOPICS);
+        c->settings = map_get_str(c->nodes, ZNODE_CONFIG_TOPICS);
+        brokers = map_get_str(c->nodes, ZNODE_CONFIG_BROKERS);
+        (void)snprintf(name, sizeof(name), "%d", broker);
+        c->defaults[0] = mirror_core_child(c, brokers, ZNODE_DEFAULT_ENTITY);
+        c->defaults[1] = mirror_core_child(c, brokers, name);
+        return c->defaults[0] && c->defaults[1] ? 0 : -ENOMEM;
+}
+
+void mirror_core_done(struct mirror_core *c)
+{
+        list_for_each_safe (it, next, &c->roots)
+                free_node(c, list_entry(it, struct mirror_node, sibling));
+        c->nodes = map_free(c->nodes);
+}
+
+/* --- guarded znodes --- */
+
+static bool holds_defaults(const struct mirror_core *c, const struct mirror_node *n)
+{
+        return n == c->defaults[0] || n == c->defaults[1];
+}
+
+static bool has_only_throttles(const struct znode_config *z)
+{
+        for (size_t i = 0; i < z->n; i++)
+                if (!strstr(z->entries[i].key, ".throttled.rate"))
+                        return false;
+        return true;
+}
+
+static int remember(const struct mirror_core *c, struct mirror_node *n, const char *text)
+{
+        cleanup_with(znode_config_done) struct znode_config z = {0};
+        char *kept;
+        int r;
+
+        if (n->parent != c->settings && !holds_defaults(c, n))
+                return 0;
+        if (strncmp(text, MIRROR_MISSING_PREFIX, strlen(MIRROR_MISSING_PREFIX)) == 0)
+                text += strlen(MIRROR_MISSING_PREFIX);
+        r = znode_config_decode(text, strlen(text), &z);
+        kept = r == -ENOMEM ? NULL : strdup(r == 0 ? text : n->last_valid ?: "");
+        if (!kept)
+                return -ENOMEM;
+        free(n->last_valid);
+        n->last_valid = kept;
+        /* A reassignment leaves such a znode behind, and no topic depends on it. */
+        if (r == 0 && holds_defaults(c, n) && has_only_throttles(&z))
+                free(TAKE_PTR(n->last_valid));
+        return 0;
+}
+
+int mirror_core_recall(struct mirror_core *c, const char *path, const char *text)
+{
+        const size_t len = strlen(ZNODE_CONFIG_TOPICS "/");
+        struct mirror_node *n = map_get_str(c->nodes, path);
+
+        if (strncmp(path, ZNODE_CONFIG_TOPICS "/", len) == 0 &&
+            !(n = mirror_core_child(c, c->settings, path + len)))
+                return -ENOMEM;
+        return n ? remember(c, n, text) : 0;
+}
+
+bool mirror_node_is_missing(const struct mirror_node *n)
+{
+        return n->value.r == -ENOENT && n->last_valid;
+}
+
+bool mirror_core_has_topic(const struct mirror_core *c, const char *topic)
+{
+        const struct mirror_node *n = mirror_core_find(c, c->assignments, topic);
+
+        return n && n->value.r != -ENOENT && n->value.r != -EAGAIN;
+}
+
+/* A ZooKeeper leader that has been replaced still responds to reads, and lacks the newest znodes. */
+bool mirror_core_needs_proof(const struct mirror_core *c, const struct mirror_node *n,
+                             const struct zk_value *v)
+{
+        return v->r == -ENOENT && (n->parent == c->settings || (holds_defaults(c, n) && n->seen == 0));
+}
+
+/* --- changes --- */
+
+unsigned mirror_core_forget(struct mirror_core *c, const char *path)
+{
+        unsigned scope = 0;
+
+        for (size_t len = 1; path[len - 1]; len++) {
+                struct mirror_node *n = path[len] == '/' || !path[len] ? map_get(c->nodes, path, len) : NULL;
+
+                if (!n)
+                        continue;
+                n->is_stale = true;
+                scope = n->scope;
+        }
+        return scope;
+}
+
+void mirror_core_forget_all(struct mirror_core *c, unsigned scopes)
+{
+        map_for_each (struct mirror_node, n, c->nodes)
+                n->is_stale |= (n->scope & scopes) != 0;
+}
+
+int mirror_core_store(struct mirror_core *c, struct mirror_node *n, const struct zk_value *v)
+{
+        bool is_new = v->r != n->value.r || v->mzxid != n->value.mzxid;
+        char *data = (char *)n->value.data;
+
+        assert(v->r == 0 || v->r == -ENOENT || v->r == -EPERM);
+        if (is_new) {
+                if ((v->r != -ENOENT && remember(c, n, v->data ?: "") < 0) || !(data = calloc(1, v->len + 1)))
+                        return -ENOMEM;
+                memcpy(data, v->data ?: "", v->len);
+                free((char *)n->value.data);
+                n->since = c->clock + 1;
+                c->changed |= n->scope;
+        }
+        n->needs_listing |= n->depth > 0 && (is_new || v->cversion != n->value.cversion);
+        n->value = *v;
+        n->value.data = data;
+        n->seen = ++c->clock;
+        n->is_stale = false;
+        return 0;
+}
+
+int mirror_core_store_listing(struct mirror_core *c, struct mirror_node *folder, char *const *names, size_t n)
+{
+        cleanup_with(map_freep) struct map *listed = map_new();
+
+        if (!listed)
+                return -ENOMEM;
+        for (size_t i = 0; i < n; i++) {
+                struct mirror_node *child = mirror_core_child(c, folder, names[i]);
+
+                if (!child || map_put_str(listed, names[i], child) < 0)
+                        return -ENOMEM;
+                child->is_stale |= child->value.r < 0;
+        }
+        mirror_for_each (child, &folder->children) {
+                if (child->value.r == -ENOENT || map_get_str(listed, mirror_node_name(child)))
+                        continue;
+                /* A later read may have found it, so only another read can tell. */
+                child->is_stale = child->seen > folder->seen;
+                if (child->is_stale)
+                        continue;
+                free((char *)child->value.data);
+                child->value = (struct zk_value){.r = -ENOENT};
+                child->since = ++c->clock; /* after `seen`, because a listing is no proof */
+                c->changed |= child->scope;
+        }
+        folder->needs_listing = false;
+        return 0;
+}
+
+/* Whether the absence of @n decides settings. */
+static bool is_needed(const struct mirror_core *c, const struct mirror_node *n)
+{
+        if (n->parent != c->settings)
+                return holds_defaults(c, n);
+        return c->assignments->value.r == -EPERM || mirror_core_has_topic(c, mirror_node_name(n));
+}
+
+static void sweep(struct mirror_core *c, struct mirror_node *folder)
+{
+        list_for_each_safe (it, next, &folder->children) {
+                struct mirror_node *n = list_entry(it, struct mirror_node, sibling);
+
+                if (n->value.r != -ENOENT)
+                        sweep(c, n);
+                else if (!is_needed(c, n))
+                        free_node(c, n);
+        }
+}
+
+void mirror_core_sweep(struct mirror_core *c, unsigned scopes)
+{
+        mirror_for_each (root, &c->roots)
+                if (root->scope & scopes)
+                        sweep(c, root);
+}
+
+int mirror_core_list(const struct mirror_core *c, const char *path, struct arena *a, char ***ret_names,
+                     struct zk_value **ret_values, size_t *ret_n)
+{
+        const struct mirror_node *folder = NULL;
+        size_t count = 0;
+        int r = 0;
+
+        *ret_n = 0;
+        /* Below a denied folder, no znode is known to be absent. */
+        for (size_t len = 1; path[len - 1]; len++) {
+                folder = path[len] == '/' || !path[len] ? map_get(c->nodes, path, len) : NULL;
+                if (folder && folder->value.r == -EPERM)
+                        return -EPERM;
+        }
+        if (!folder)
+                return 0;
+        mirror_for_each (n, &folder->children)
+                count++;
+        *ret_names = arena_alloc(a, count + 1, sizeof(char *));
+        *ret_values = arena_alloc(a, count + 1, sizeof(struct zk_value));
+        mirror_for_each (n, &folder->children) {
+                char *name = arena_strndup(a, mirror_node_name(n), strlen(mirror_node_name(n)));
+
+                if (!name || !*ret_names || !*ret_values)
+                        return -ENOMEM;
+                if (n->value.r == -ENOENT || n->value.r == -EAGAIN)
+                        continue;
+                r = r ?: n->value.r;
+                (*ret_names)[*ret_n] = name;
+                (*ret_values)[(*ret_n)++] = n->value;
+        }
+        return r;
+}

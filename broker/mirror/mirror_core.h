@@ -1,0 +1,83 @@
+/* A broker's copy of the znodes that hold settings, assignments, users, quotas and ACLs. Pure.
+ *
+ * Reads are numbered by a logical clock, in the order in which ZooKeeper served them. A node had its value
+ * from the read `since` to the read `seen`, so nodes whose intervals overlap were in force together.
+ *
+ * The settings of topics and of this broker are *guarded*: they keep their last valid value, and one that
+ * is deleted is *missing*, which never means the defaults. */
+#pragma once
+
+#include "base/list.h"
+#include "base/map.h"
+#include "zk/zk_admin.h"
+#include "zk/znode.h"
+
+/* Begins the text that replaces a missing znode. The last value follows. No release can parse the whole. */
+#define MIRROR_MISSING_PREFIX "DELETED, was: "
+
+/* Bits of a set. */
+enum mirror_scope {
+        MIRROR_TOPICS = 1 << 0, /* assignments and settings */
+        MIRROR_BROKERS = 1 << 1,
+        MIRROR_CLIENTS = 1 << 2, /* credentials and quotas */
+        MIRROR_ACLS = 1 << 3,
+        MIRROR_MARKS = 1 << 4, /* watched but not copied: deletion requests and recoveries */
+        MIRROR_ALL = (1 << 5) - 1,
+};
+
+struct mirror_node {
+        struct list sibling, children;
+        struct mirror_node *parent; /* NULL for a root */
+        struct zk_value value;      /* `r`: 0, -ENOENT, -EPERM, or -EAGAIN before the first read */
+        char *last_valid;           /* of a guarded znode that has existed; "" if it never was valid */
+        uint64_t since, seen;
+        enum mirror_scope scope;
+        int depth; /* how many levels below it are copied */
+        bool is_stale, needs_listing;
+        char path[];
+};
+
+#define mirror_for_each(var, siblings)                                                                       \
+        for (struct mirror_node *var = list_entry((siblings)->next, struct mirror_node, sibling);            \
+             &var->sibling != (siblings); var = list_entry(var->sibling.next, struct mirror_node, sibling))
+
+struct mirror_core {
+        struct map *nodes; /* by path */
+        struct list roots;
+        struct mirror_node *assignments, *settings; /* two of the roots */
+        struct mirror_node *defaults[2];            /* of the cluster, and of this broker */
+        uint64_t clock;
+        unsigned changed; /* the scopes in which a value has changed; the caller resets it */
+};
+
+/* Here and below, the only error is -ENOMEM, and the call can be repeated. */
+int mirror_core_init(struct mirror_core *c, int32_t broker) must_check;
+void mirror_core_done(struct mirror_core *c);
+const char *mirror_node_name(const struct mirror_node *n);
+struct mirror_node *mirror_core_find(const struct mirror_core *c, const struct mirror_node *parent,
+                                     const char *name);
+/* Finds or adds it. NULL without memory. */
+struct mirror_node *mirror_core_child(struct mirror_core *c, struct mirror_node *parent, const char *name)
+        must_check;
+
+/* An earlier process has read @text there. Ignored unless @path is guarded. */
+int mirror_core_recall(struct mirror_core *c, const char *path, const char *text) must_check;
+/* Makes @path and its ancestors stale. Returns their scope, or 0 if @path is not copied. */
+unsigned mirror_core_forget(struct mirror_core *c, const char *path);
+void mirror_core_forget_all(struct mirror_core *c, unsigned scopes);
+
+/* The result of the next read. A quorum must have confirmed it if mirror_core_needs_proof(). */
+int mirror_core_store(struct mirror_core *c, struct mirror_node *n, const struct zk_value *v) must_check;
+bool mirror_core_needs_proof(const struct mirror_core *c, const struct mirror_node *n,
+                             const struct zk_value *v);
+/* The children of @folder, no older than its value. New ones are stale. */
+int mirror_core_store_listing(struct mirror_core *c, struct mirror_node *folder, char *const *names, size_t n)
+        must_check;
+/* Frees the nodes of deleted znodes. Only this call invalidates pointers. Call it after listing @scopes. */
+void mirror_core_sweep(struct mirror_core *c, unsigned scopes);
+
+bool mirror_node_is_missing(const struct mirror_node *n);
+bool mirror_core_has_topic(const struct mirror_core *c, const char *topic);
+/* The children of a folder, whose values are borrowed. -EPERM if it or one of them is denied. */
+int mirror_core_list(const struct mirror_core *c, const char *path, struct arena *a, char ***ret_names,
+                     struct zk_value **ret_values, size_t *ret_n) must_check;
