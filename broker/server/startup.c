@@ -232,6 +232,7 @@ static int new_zookeeper(struct server *s)
                 .session_timeout_ms = s->config->zookeeper_session_timeout_ms,
                 .event_loop = s->control_loop,
                 .on_event = server_on_zk_event,
+                .needs_lease = true,
                 .userdata = s,
         };
 

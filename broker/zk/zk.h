@@ -3,7 +3,7 @@
  * Wraps libzookeeper_mt by the rules of its measured behaviour: async only, nothing done inside its callbacks
  * but posting, own deadline an operation, in-flight cap, own registry so that no completion is lost at close,
  * generation numbers so that callbacks of an old handle are dropped, own name resolution (IP literals are
- * passed on), a leader-confirmed heartbeat (sync) that is also the watchdog against ZOOKEEPER-4537. The
+ * passed on), a heartbeat that is also the watchdog against ZOOKEEPER-4537. The
  * session, once expired, is gone: on_event(ZK_EXPIRED) is the last event; zk_reopen() starts a new one. */
 #pragma once
 
@@ -27,6 +27,7 @@ struct zk_options {
         struct loop *event_loop;    /* where session events are delivered */
         void (*on_event)(enum zk_event e, void *userdata); /* CONNECTED may repeat */
         void *userdata;
+        bool needs_lease; /* each heartbeat is then a transaction, which ZooKeeper logs */
 };
 
 struct zk_stat {
@@ -83,8 +84,8 @@ void zk_abandon(struct zk *z);
 bool zk_is_connected(const struct zk *z);  /* [any thread] a hint, never a fence */
 int64_t zk_session_id(const struct zk *z); /* 0 before the first connect */
 int64_t zk_negotiated_timeout_ms(const struct zk *z);
-/* F2: CLOCK_BOOTTIME ms until which the session provably lives: send time of the last leader-confirmed
- * operation + 2/3 of the negotiated timeout; 0 when none. [any thread], lock-free. */
+/* F2: CLOCK_BOOTTIME ms until which the session provably lives: send time of the last committed
+ * transaction + 2/3 of the negotiated timeout; 0 when none. [any thread], lock-free. */
 int64_t zk_lease_deadline_ms(const struct zk *z);
 bool zk_lease_valid(const struct zk *z); /* clock_boot_ms() < deadline */
 /* [any thread] Was @session_id a session of this zk, the current one or one of the last 64 before it? Tells

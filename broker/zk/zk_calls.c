@@ -204,6 +204,20 @@ static int call_multi(zhandle_t *zh, struct zk_req *q)
         return rc;
 }
 
+static int call_heartbeat(zhandle_t *zh, struct zk_req *q)
+{
+        zoo_op_t check;
+        int rc;
+
+        if (!q->z->needs_lease)
+                return call_sync(zh, q);
+        zoo_check_op_init(&check, q->path, -1);
+        building_multi = true;
+        rc = zoo_amulti(zh, 1, &check, &q->beat_result, on_void, q);
+        building_multi = false;
+        return rc;
+}
+
 static int call_create_chroot(zhandle_t *zh, struct zk_req *q)
 {
         return zoo_acreate(zh, q->path, NULL, -1, zk_auth_acl(q->path), 0, on_path, q);
@@ -218,7 +232,7 @@ static int (*const calls[N_REQ_KINDS])(zhandle_t *zh, struct zk_req *q) = {
         [REQ_DELETE] = call_delete,
         [REQ_SYNC] = call_sync,
         [REQ_MULTI] = call_multi,
-        [REQ_HEARTBEAT] = call_sync,
+        [REQ_HEARTBEAT] = call_heartbeat,
         [REQ_NUDGE] = call_exists,
         [REQ_CHROOT] = call_create_chroot,
 };

@@ -92,6 +92,7 @@ struct zk_req {
         int32_t version;
         int create_flags;
         /* multi */
+        zoo_op_result_t beat_result;
         size_t n_ops;
         zoo_op_t *ops;
         zoo_op_result_t *op_raw;
@@ -133,6 +134,7 @@ struct zk {
         size_t chroot_len;
         int64_t session_timeout_ms, op_timeout_ms, close_drain_ms;
         int max_inflight;
+        bool needs_lease;
         struct loop *event_loop;
         void (*on_event)(enum zk_event e, void *userdata);
         void *userdata;

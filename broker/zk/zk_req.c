@@ -65,17 +65,18 @@ int zk_error(int rc)
         return -EIO;
 }
 
-/* What only the ensemble's leader can have confirmed: a read or ping is a follower's word (F2). */
-static bool leader_confirms(enum zk_req_kind kind)
+/* Whether a quorum has committed @q for a live session (F2). A read or a ping involves one server, and a sync
+ * only the leader, which keeps responding for syncLimit ticks after it has lost its quorum. */
+static bool quorum_confirms(const struct zk_req *q, int rc)
 {
-        switch (kind) {
+        switch (q->kind) {
         case REQ_CREATE:
         case REQ_SET:
         case REQ_DELETE:
         case REQ_MULTI:
-        case REQ_SYNC:
-        case REQ_HEARTBEAT:
-                return true;
+                return rc == ZOK;
+        case REQ_HEARTBEAT: /* ZooKeeper checks the session before the ACL, and commits the denial too */
+                return q->z->needs_lease && (rc == ZOK || rc == ZNOAUTH);
         default:
                 return false;
         }
@@ -332,7 +333,7 @@ void zk_reply_end(struct zk_req *q, int rc, int copied)
         list_remove(&q->handle_node);
         if (q->kind == REQ_HEARTBEAT)
                 h->n_beats--;
-        if (rc == ZOK && current && leader_confirms(q->kind))
+        if (current && quorum_confirms(q, rc))
                 extend_lease(z, q->sent_boot_ms);
         if (q->kind == REQ_CHROOT && current && q->version == 1)
                 zk_on_chroot(z, rc);

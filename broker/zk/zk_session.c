@@ -524,6 +524,7 @@ int zk_new(const struct zk_options *o, struct zk **ret)
         z->op_timeout_ms = o->op_timeout_ms > 0 ? o->op_timeout_ms : DEFAULT_OP_TIMEOUT_MS;
         z->close_drain_ms = CLOSE_DRAIN_MS;
         z->max_inflight = o->max_inflight > 0 ? o->max_inflight : DEFAULT_MAX_INFLIGHT;
+        z->needs_lease = o->needs_lease;
         z->event_loop = o->event_loop;
         z->on_event = o->on_event;
         z->userdata = o->userdata;

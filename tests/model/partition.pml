@@ -20,6 +20,7 @@
  *   NO_EPOCH_CUT     a follower cuts its log at its high watermark, not where its leader's epochs say
  *   NO_ISR_ELECTION  a drain hands over to a live replica outside the ISR when there is none inside
  *   NO_LEASE         a broker serves as if its session could not have ended
+ *   NO_QUORUM        a ZooKeeper leader in a minority, which has not seen the session end, renews the lease
  *   NO_PROOF         a sidecar closes the session of a broker that has been silent for a while, and may only be paused
  *   KILL             not a guard: somebody may close a session that its broker is sure of
  */
@@ -189,7 +190,13 @@ inline register(b)
         check_isr() }
 
 #define LEASE_ENDS(b)   d_step { up[b] && role[b] == LEADS && lease[b] -> lease[b] = 0; printf("B%d fences itself\n", b) }
-#define LEASE_RENEWS(b) d_step { up[b] && !lease[b] && session[b] -> lease[b] = 1; printf("B%d has its lease again\n", b) }
+/* `session` is the majority's view. A replaced ZooKeeper leader still responds to a sync, but commits nothing. */
+#ifdef NO_QUORUM
+#define CONFIRMED(b)    true
+#else
+#define CONFIRMED(b)    (session[b])
+#endif
+#define LEASE_RENEWS(b) d_step { up[b] && !lease[b] && CONFIRMED(b) -> lease[b] = 1; printf("B%d has its lease again\n", b) }
 #define EXPIRES(b)      d_step { up[b] && session[b] && faults < FAULTS && MAY_EXPIRE(b) -> faults++; session[b] = 0; printf("session of B%d ends\n", b) }
 #ifdef NO_STEP_DOWN
 #define RECONNECTS(b)   d_step { up[b] && !session[b] -> register(b); \

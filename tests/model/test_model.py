@@ -32,9 +32,10 @@ BREAKS = {
     "NO_EPOCH_CUT": "I1",
     "NO_ISR_ELECTION": "I1",
     "NO_LEASE": "I3",
+    "NO_QUORUM": "I3",
     "NO_PROOF": "I3",
 }
-SHALLOW = {"NO_LEASE", "NO_PROOF"}  # a few steps deep: depth first it would be passed by
+SHALLOW = {"NO_LEASE", "NO_QUORUM", "NO_PROOF"}  # a few steps deep: depth first it would be passed by
 
 RECOVERY = MODEL.with_name("recovery.pml")
 RECOVERY_SHORT = ["RECORDS=1", "EPOCHS=3", "FAULTS=3"]

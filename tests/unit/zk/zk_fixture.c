@@ -190,6 +190,7 @@ struct client *client_new_at(const char *connect, int64_t session_timeout_ms, in
 {
         struct client *c = calloc(1, sizeof(*c));
         struct zk_options o = {
+                .needs_lease = true,
                 .connect = connect,
                 .session_timeout_ms = session_timeout_ms,
                 .op_timeout_ms = op_timeout_ms,
