@@ -24,6 +24,7 @@ broker_lib = static_library('broker', files(
         'server/handover_record.c',
         'server/health.c',
         'server/listening.c',
+        'server/missed_deletions.c',
         'server/peers.c',
         'server/restore_probe.c',
         'server/server.c',

@@ -55,6 +55,7 @@ controller_lib = static_library('controller', files(
         'model/standing_core.c',
         'topics/configs.c',
         'topics/deletion.c',
+        'topics/deletion_orders.c',
         'topics/elections.c',
         'topics/partitions.c',
         'topics/reassign.c',

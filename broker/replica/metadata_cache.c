@@ -635,6 +635,18 @@ bool metadata_cache_controller(struct metadata_cache *m, struct metadata_broker 
         return metadata_cache_broker(m, metadata_cache_controller_id(m), ret);
 }
 
+void metadata_cache_remove(struct metadata_cache *m, const struct uuid *id)
+{
+        struct cached_topic *t;
+
+        pthread_rwlock_wrlock(&m->lock);
+        t = map_get(m->topic_ids, id, sizeof(*id));
+        if (t)
+                forget_topic(m, t);
+        m->topics_version++;
+        pthread_rwlock_unlock(&m->lock);
+}
+
 bool metadata_cache_topic_id(struct metadata_cache *m, struct wire_str topic, struct uuid *ret)
 {
         const struct cached_topic *t;

@@ -481,6 +481,28 @@ int replica_manager_stop_replica(struct replica_manager *m, const struct stop_re
         return 0;
 }
 
+int replica_manager_delete_topic(struct replica_manager *m, const char *topic, const struct uuid *id)
+{
+        struct replica_snapshot s;
+        int r = replica_snapshot(m, &s);
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < s.n; i++) {
+                const struct partition *p = s.items[i];
+                /* A log stores its ID with its first record, and a power cut can lose it. */
+                bool is_of_topic = strcmp(p->topic, topic) == 0 &&
+                                   (uuid_is_zero(&p->topic_id) || uuid_equal(&p->topic_id, id));
+
+                if (is_of_topic &&
+                    stop_one(m, &(struct stop){wire_str(topic), p->index, -1, true}) != KAFKA_NONE)
+                        r = -EIO;
+        }
+        replica_snapshot_free(&s);
+        metadata_cache_remove(m->metadata, id);
+        return log_manager_lost_logs(m->logs) ? -EIO : r;
+}
+
 /* --- UpdateMetadata --- */
 
 static void say_metadata(struct replica_manager *m, const struct update_metadata_request *req,

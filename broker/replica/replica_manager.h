@@ -150,6 +150,10 @@ struct replica_topic_config {
 };
 int replica_manager_set_topic_config(struct replica_manager *m, const char *topic,
                                      const struct replica_topic_config *c) must_check;
+/* Deletes the replicas of a deleted topic, but none of another ID. -EIO: some may remain. -ENOMEM. [control
+ * thread] */
+int replica_manager_delete_topic(struct replica_manager *m, const char *topic, const struct uuid *id)
+        must_check;
 /* KIP-73: what may go to, and be fetched as, replicas that are not in sync of the partitions that their
  * topics' settings name, in bytes a second; INT64_MAX: any number. [any thread] */
 void replica_manager_set_throttles(struct replica_manager *m, int64_t leader_rate, int64_t follower_rate);

@@ -19,6 +19,7 @@
 #include "base/metrics.h"
 #include "base/slog.h"
 #include "replica/last_records.h"
+#include "server/missed_deletions.h"
 
 #define SECURITY_POLL_MS 20
 #define ACCESS_DENIED                                                                                        \
@@ -109,7 +110,7 @@ static void on_registered(const struct zk_registration_result *res, void *userda
         atomic_store(&s->broker_epoch, res->broker_epoch);
         log_manager_add_broker_epoch(s->logs, res->broker_epoch);
         replica_manager_set_broker_epoch(s->replicas, res->broker_epoch);
-        api_control_resume(s->api); /* requests for an older epoch are now told from those for this one */
+        missed_deletions_apply(s);
         server_update_registration(s);
         keeper_resume(s->keeper);
         producer_ids_reserve(s->producer_ids);

@@ -16,6 +16,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "zk/znode_deleted.h"
 #include "zk/znode_health.h"
 #include "zk/znode_slot.h"
 
@@ -53,6 +54,7 @@ static const char *const skeleton[] = {
         "/cluster",
         ZNODE_STEPDOWN,
         ZNODE_HEALTH,
+        ZNODE_DELETED,
 };
 
 #define RETRY_MS     100  /* after an operation whose outcome is unknown */

@@ -111,7 +111,8 @@ struct ctx_topic {
         int64_t patient_until_ms;             /* loop clock */
         int64_t stop_again_ms, stop_pause_ms; /* loop clock, 0: no broker has failed to delete its replica */
         int64_t leave_again_ms;               /* the same for replicas that a reassignment takes away */
-        int32_t version;                      /* of its znode, as far as we know; what a rewrite expects */
+        int64_t order_after_ms;   /* loop clock: no deletion order before; INT64_MAX: one is in flight */
+        int32_t version;          /* of its znode, as far as we know; what a rewrite expects */
         bool rewriting;           /* a write of its znode, or the read after a doubtful one, is under way */
         bool doubtful;            /* `rewriting`, and what came of it is being read */
         uint64_t stepped;         /* the last pass over reassignments that has looked at it */

@@ -6,13 +6,14 @@
  * "All" are those who have a replica, and for a while everybody else: who has not heard of it when a next
  * controller begins, which knows nothing of the topic, would name it to clients for ever.
  *
- * A replica whose broker is away keeps the topic until it is back: otherwise it would return with the data of
- * a topic that nobody knows. Partitions of such topics do not keep a drain from ending. */
+ * A broker that is offline gets a deletion order instead (deletion_orders.h). One of an earlier release keeps
+ * the topic until it is back. Partitions of such topics do not keep a drain from ending. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/slog.h"
+#include "controller/topics/deletion_orders.h"
 #include "controller/topics/topics_internal.h"
 #include "wire/delete_topics.h"
 #include "wire/error.h"
@@ -132,6 +133,17 @@ static bool may_have_data(const struct ctx_slot *s)
         bool never_created = s->is_new && !s->broker->alive && s->in_sync_epoch <= 0 && !s->adding;
 
         return s->state != REPLICA_DELETION_SUCCESSFUL && !never_created;
+}
+
+static void order_offline(struct controller *c, struct ctx_topic *t)
+{
+        for (int32_t i = 0; i < t->n_partitions && loop_now_ms(c->loop) >= t->order_after_ms; i++) {
+                const struct ctx_partition *p = t->partitions[i];
+
+                for (uint16_t k = 0; p && k < p->n_slots; k++)
+                        if (!p->slots[k].broker->alive && may_have_data(&p->slots[k]))
+                                deletion_order(c, t, p->slots[k].broker_id);
+        }
 }
 
 static bool all_deleted(const struct controller *c, const struct ctx_topic *t)
@@ -373,6 +385,7 @@ void deletion_progress(struct controller *c)
                         t->stop_again_ms = 0;
                         deletion_on_assigned(c, t);
                 }
+                order_offline(c, t);
                 if (t->delete_step == STEP_STOPPING && all_deleted(c, t) && ctl_lease(c))
                         removal_begin(c, t);
         }
