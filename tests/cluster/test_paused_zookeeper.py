@@ -6,7 +6,7 @@ import unittest
 import cluster as c
 import kafka_wire as k
 from ensemble import EnsembleCluster
-from harness import PATIENT, DrainCase
+from harness import PATIENT, ClusterCase, DrainCase
 from kafka_link import Link
 
 MESSAGE_TOO_LARGE = 10
@@ -52,6 +52,26 @@ class PausedServer(DrainCase):
         self.assertTrue(record["unprotected"])
         self.wait_drained(self.leader.id)
         self.assertEqual(self.count_records("orders"), 1)
+
+
+class MinorityLeader(ClusterCase):
+    cluster_class = EnsembleCluster
+    sidecars = False
+    config = {"zookeeper.session.timeout.ms": 6000}
+
+    def test_a_leader_without_a_quorum_does_not_renew_the_lease(self):
+        leader = self.cluster.zookeeper_leader()
+        broker = next(b for b in self.cluster.brokers if self.cluster.server_of(b) is leader)
+        first, second = (server for server in self.cluster.servers if server is not leader)
+        # A pending write would hold back any kind of heartbeat.
+        counts = []
+        c.wait_for("the brokers are idle", lambda: counts.append(
+            [b.metric("stepdown_zk_request_seconds_count") for b in self.cluster.brokers])
+            or counts[-2:-1] == counts[-1:], interval=2)
+        with first.paused(), second.paused():
+            c.wait_for("the lease ends", lambda: (s := broker.try_get("/v1/broker")) and not s["lease_valid"])
+            self.assertEqual(leader.mode(), "leader")
+        self.cluster.wait_brokers(3)
 
 
 if __name__ == "__main__":

@@ -25,9 +25,8 @@ class UnknownSettings(ClusterCase):
         self.zk = self.enterContext(ZooKeeperClient(self.cluster.zookeeper, 60))
 
     def notify(self, entity):
-        number = len(self.zk.children("/config/changes"))
-        self.zk.create(f"/config/changes/config_change_{number:010}",
-                       b'{"version":2,"entity_path":"%s"}' % entity.encode())
+        self.zk.create("/config/changes/config_change_", b'{"version":2,"entity_path":"%s"}' % entity.encode(),
+                       sequential=True)
 
     def wait_for_cause(self, cause):
         c.wait_for(f"the cause is {cause}", lambda: (check := self.cluster.get("/v1/brokers/1/check"))
@@ -59,6 +58,44 @@ class UnknownSettings(ClusterCase):
 
     def test_a_malformed_znode(self):
         self.check_topic(lambda path: self.zk.set(path, b"{"), lambda path: self.zk.set(path, NO_SETTINGS))
+
+    def wait_marked(self, path):
+        folder, _, name = path.rpartition("/")
+        c.wait_for("it is marked", lambda: name in self.zk.children(folder))
+        self.assertTrue(self.zk.get(path).startswith(b"DELETED, was: {"))
+
+    def restore(self, path):
+        self.wait_marked(path)
+        self.zk.set(path, self.zk.get(path).removeprefix(b"DELETED, was: "))
+
+    def test_a_deleted_znode(self):
+        def delete(path):
+            self.zk.delete(path)
+            self.wait_marked(path)
+
+        self.check_topic(delete, self.restore)
+
+    def test_a_znode_that_is_deleted_while_all_brokers_are_down(self):
+        def delete(path):
+            for broker in self.cluster.brokers:
+                backup = broker.dir / "data/.stepdown_metadata"
+                c.wait_for("it is backed up", lambda b=backup: b.exists() and f'"{path}"' in b.read_text())
+            for broker in self.cluster.brokers:
+                broker.kill(missed=True)
+            self.zk.delete(path)
+            self.start_stopped()
+            self.wait_marked(path)
+            self.cluster.wait_in_sync()
+            self.elect_preferred()
+
+        self.check_topic(delete, self.restore)
+
+    def test_a_topic_that_never_had_a_znode_gets_the_defaults(self):
+        self.zk.create("/brokers/topics/by-hand", b'{"version":1,"partitions":{"0":[1,2]}}')
+        with Link(self.cluster[1], 60) as link:
+            c.wait_for("it is served", lambda: link.produce("by-hand", k.batch(timestamp=1000))["error"] == 0)
+            c.wait_for("retention has run", lambda: link.offset("by-hand", -2)[2] == 1)
+        self.wait_for_cause("gone")
 
     def test_a_forbidden_znode(self):
         self.check_topic(lambda path: self.zk.set_acl(path, ADMIN_ONLY), lambda path: self.zk.set_acl(path, OPEN))

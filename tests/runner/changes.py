@@ -62,6 +62,7 @@ COVERAGE = {
         cluster("needed_replica records_at_risk"),
     "broker/zk/zk_barrier.c broker/mirror/* broker/config/layered* broker/*topic_settings.c":
         cluster("paused_zookeeper unknown_settings"),
+    "broker/*deletion_orders* broker/server/missed_deletions*": cluster("missed_deletion"),
     "broker/api/forward* broker/api/relay* broker/api/metadata.c broker/replica/*fetch* broker/replica/read_replica*":
         cluster("forwarding follower_reads"),
     "broker/group/*": ["sim", "clients-debian", *unit("group/* fuzz/group"), *cluster("groups groups_cli")],

@@ -436,7 +436,7 @@ static void a_deleted_topic_leaves_brokers_first_and_zookeeper_then(void **state
         assert_int_equal(drop_topic(c, "nothing", DEADLINE_MS), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
 }
 
-/* Otherwise it would come back with the data of a topic that nobody knows. */
+/* Like a broker of release 0.5, the fake one has no folder for deletion orders. */
 static void deletion_waits_for_a_broker_that_is_away(void **state)
 {
         const int32_t ids[] = {1, 2};
