@@ -154,7 +154,7 @@ static int16_t append_batch(struct internal_log *l, struct buf *batch)
 
         pthread_mutex_lock(&p->lock);
         if (leads(l) && partition_leader_error(p, lease) == KAFKA_NONE) {
-                p->leader.may_commit = lease;
+                p->leader.may_commit = partition_acts_alone(p, lease);
                 partition_append_locked(p, partition_log_append_coordinator, batch->data, batch->len, &result,
                                         &effects);
         }

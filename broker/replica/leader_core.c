@@ -125,6 +125,11 @@ bool leader_is_confirmed(const struct leader *l, int64_t now_ms)
         return true;
 }
 
+bool leader_is_irreplaceable(const struct leader *l)
+{
+        return l->confirmation_ms > 0 && leader_maximal_isr_size(l) == 1 && leader_effective_min_isr(l) == 1;
+}
+
 /* --- high watermark --- */
 
 /* May join the ISR soon: an HW that passed it would shut it out until it has caught up again, which under

@@ -104,6 +104,8 @@ void leader_on_confirmation(struct leader *l, int32_t follower_id, int64_t now_m
  * fetched from it. This bounds stale reads only; writes are safe because the whole ISR must acknowledge them.
  */
 bool leader_is_confirmed(const struct leader *l, int64_t now_ms);
+/* Whether no other replica is in sync or eligible, and the policy allows serving without a lease. */
+bool leader_is_irreplaceable(const struct leader *l);
 
 /* Periodically, every lag_max_ms / 2: who fell behind leaves. */
 void leader_on_tick(struct leader *l, int64_t now_ms, struct leader_effects *ret);

@@ -229,7 +229,7 @@ void partition_set_min_isr(struct partition *p, int32_t min_isr, int64_t now_ms,
         pthread_mutex_lock(&p->lock);
         p->min_isr = min_isr;
         if (p->role == REPLICA_LEADER) {
-                p->leader.may_commit = lease;
+                p->leader.may_commit = partition_acts_alone(p, lease);
                 leader_set_min_isr(&p->leader, min_isr, now_ms, &e);
                 partition_take_effects(p, &e, ret);
         }
@@ -480,7 +480,8 @@ int16_t partition_leader_error(const struct partition *p, bool lease)
 {
         if (p->role == REPLICA_OFFLINE)
                 return KAFKA_STORAGE_ERROR;
-        if (p->role == REPLICA_LEADER && (lease || leader_is_confirmed(&p->leader, clock_mono_ms())))
+        if (p->role == REPLICA_LEADER &&
+            (partition_acts_alone(p, lease) || leader_is_confirmed(&p->leader, clock_mono_ms())))
                 return KAFKA_NONE;
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
@@ -629,7 +630,7 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
         if (ret->error == KAFKA_NONE)
                 ret->error = check_transaction(p, data, len, guard);
         if (ret->error == KAFKA_NONE) {
-                p->leader.may_commit = lease;
+                p->leader.may_commit = partition_acts_alone(p, lease);
                 partition_append_locked(p, partition_log_append_leader, data, len, ret, ret_effects);
                 if (ret->error != KAFKA_NONE)
                         note_failed_append(p, ret->error, data, len);
@@ -695,7 +696,7 @@ int partition_flush(struct partition *p, struct partition_effects *ret)
         if (p->log == log && r == -EIO)
                 partition_go_offline(p, r);
         if (p->log == log && p->role == REPLICA_LEADER) {
-                p->leader.may_commit = lease;
+                p->leader.may_commit = partition_acts_alone(p, lease);
                 leader_on_sync(&p->leader, partition_log_recovery_point(log), clock_mono_ms(), &e);
                 partition_take_effects(p, &e, ret);
                 /* What came meanwhile, or was missed because of an error that passes. */

@@ -27,8 +27,9 @@ struct fetch_entry;
 struct partition_env { /* the same for all partitions of a broker; outlives them */
         int32_t broker_id;
         int64_t lag_max_ms, confirmation_ms;
-        bool selects_replicas;               /* leaders send consumers to a follower in their rack */
-        bool (*lease_valid)(void *userdata); /* NULL: always (F2) */
+        bool selects_replicas;                      /* leaders send consumers to a follower in their rack */
+        bool (*lease_valid)(void *userdata);        /* NULL: always (F2) */
+        bool (*zookeeper_responds)(void *userdata); /* NULL: never; called under the lock */
         /* A replica has gone offline. Called under its lock: only to post. NULL allowed. */
         void (*went_offline)(void *userdata);
         /* See replica_ops. Under the partition's lock. NULL allowed. */

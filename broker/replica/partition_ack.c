@@ -25,6 +25,14 @@ static bool ack_locked(const struct partition *p, uint32_t term, int64_t require
         return true;
 }
 
+/* A slow disk in ZooKeeper ends the lease, and a lone leader has no follower to confirm it. No successor can
+ * exist, unless an operator elects one uncleanly because the leader is isolated. */
+bool partition_acts_alone(const struct partition *p, bool lease)
+{
+        return lease || (leader_is_irreplaceable(&p->leader) && !p->unclean_enabled &&
+                         p->env->zookeeper_responds && p->env->zookeeper_responds(p->env->userdata));
+}
+
 bool partition_ack_state(struct partition *p, uint32_t term, int64_t required_offset, int16_t *ret_error)
 {
         bool lease = partition_lease_valid(p), decided;

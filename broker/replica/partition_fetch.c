@@ -234,7 +234,7 @@ void partition_fetch_begin(struct partition *p, const struct partition_fetch *f,
                                           .repeated = f->repeated,
                                           .draining = f->draining};
 
-                p->leader.may_commit = lease;
+                p->leader.may_commit = partition_acts_alone(p, lease);
                 if (leader_on_fetch(&p->leader, &lf, &e) < 0)
                         ret->error = KAFKA_UNKNOWN_LEADER_EPOCH;
                 else

@@ -24,6 +24,8 @@ void partition_update_damage(struct partition *p);
 int partition_check_read(struct partition *p, int32_t leader_epoch, int64_t offset, struct buf *out,
                          size_t *n) must_check;
 bool partition_lease_valid(const struct partition *p); /* without the lock: calls out */
+/* Under the lock: whether the leader needs no follower's confirmation that it still leads. */
+bool partition_acts_alone(const struct partition *p, bool lease);
 void partition_take_effects(struct partition *p, const struct leader_effects *e,
                             struct partition_effects *ret);
 int16_t partition_leader_error(const struct partition *p, bool lease);

@@ -55,7 +55,7 @@ void partition_isr_result(struct partition *p, const struct leader_isr_result *a
         *ret = (struct partition_effects){0};
         pthread_mutex_lock(&p->lock);
         if (p->role == REPLICA_LEADER) {
-                p->leader.may_commit = lease;
+                p->leader.may_commit = partition_acts_alone(p, lease);
                 leader_on_isr_result(&p->leader, a, &e);
                 p->partition_epoch = p->leader.partition_epoch;
                 partition_take_effects(p, &e, ret);
@@ -71,7 +71,7 @@ void partition_tick(struct partition *p, int64_t now_ms, struct partition_effect
         *ret = (struct partition_effects){0};
         pthread_mutex_lock(&p->lock);
         if (p->role == REPLICA_LEADER) {
-                p->leader.may_commit = lease;
+                p->leader.may_commit = partition_acts_alone(p, lease);
                 leader_on_tick(&p->leader, now_ms, &e);
                 ret->settled = !lease; /* producers that wait at a fenced leader must look for the new one */
                 partition_take_effects(p, &e, ret);

@@ -222,6 +222,13 @@ static void internal_changed(void *userdata, enum internal_topic topic, int32_t 
         m->ops.internal_changed(m->ops.userdata, topic, partition);
 }
 
+static bool zookeeper_responds(void *userdata)
+{
+        const struct replica_manager *m = userdata;
+
+        return m->ops.zookeeper_responds && m->ops.zookeeper_responds(m->ops.userdata);
+}
+
 static bool lease_valid(void *userdata)
 {
         const struct replica_manager *m = userdata;
@@ -417,6 +424,7 @@ int replica_manager_new(const struct replica_options *o, const struct replica_op
                                         .confirmation_ms = o->confirmation_ms,
                                         .selects_replicas = o->selects_replicas,
                                         .lease_valid = lease_valid,
+                                        .zookeeper_responds = zookeeper_responds,
                                         .went_offline = went_offline,
                                         .internal_changed = ops->internal_changed ? internal_changed : NULL,
                                         .damage_changed = damage_changed,

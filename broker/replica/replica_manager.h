@@ -80,6 +80,7 @@ struct replica_ops {
         /* F2: may this broker still act as a leader? Cheap; asked at each append, HW advance and read. NULL:
          * always. */
         bool (*lease_valid)(void *userdata);
+        bool (*zookeeper_responds)(void *userdata); /* as zk_is_responsive(); takes no lock. NULL: never */
         /* A replica here went offline after an I/O error, so the controller must be told (KIP-112). With a
          * partition's lock held: only to post. NULL allowed. */
         void (*replica_offline)(void *userdata);

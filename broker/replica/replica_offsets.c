@@ -1,4 +1,5 @@
 /* ListOffsets and OffsetForLeaderEpoch, and what operators ask: answered from what is here, at once. */
+#include "replica/partition_internal.h"
 #include "replica/replica_internal.h"
 
 #include <errno.h>
@@ -232,7 +233,7 @@ static void count_leader(const struct partition *p, struct replica_counts *c)
         int32_t isr = leader_isr_size(&p->leader), min_isr = leader_effective_min_isr(&p->leader);
 
         c->led++;
-        c->unconfirmed += !leader_is_confirmed(&p->leader, clock_mono_ms());
+        c->unconfirmed += partition_leader_error(p, false) != KAFKA_NONE;
         c->led_replicated += p->n_replicas > 1;
         c->under_replicated += isr < leader_assigned_size(&p->leader);
         c->under_min_isr += isr < min_isr;

@@ -180,7 +180,7 @@ static void append_marker(struct replica_manager *m, struct marker_op *op, struc
         if (op->append.error == KAFKA_NONE && batch)
                 op->append.error = partition_marker_error(p, op->write);
         if (op->append.error == KAFKA_NONE && batch) {
-                p->leader.may_commit = lease;
+                p->leader.may_commit = partition_acts_alone(p, lease);
                 partition_append_locked(p, partition_log_append_coordinator, batch->data, batch->len,
                                         &op->append, &effects);
         } else if (op->append.error == KAFKA_NONE) {

@@ -149,6 +149,13 @@ static int alter_partition(void *userdata, int16_t version, const struct alter_p
         return r;
 }
 
+static bool zookeeper_responds(void *userdata)
+{
+        const struct server *s = userdata;
+
+        return s->zk && zk_is_responsive(s->zk);
+}
+
 static bool lease_valid(void *userdata)
 {
         struct server *s = userdata;
@@ -413,6 +420,7 @@ void server_fill_replica_ops(struct server *s, struct replica_ops *ret)
                 .userdata = s,
                 .alter_partition = alter_partition,
                 .lease_valid = lease_valid,
+                .zookeeper_responds = zookeeper_responds,
                 .replica_offline = replica_offline,
                 .all_dirs_failed = all_dirs_failed,
                 .internal_changed = internal_changed,

@@ -189,8 +189,10 @@ static bool wait_for_controller(struct server *s, int64_t began_ms, int r,
 {
         int64_t now_ms = loop_now_ms(s->control_loop);
         bool vacant = r < 0 ? r != -ECANCELED && r != -ETIMEDOUT : res->error_code == KAFKA_NOT_CONTROLLER;
+        /* It has no lease, which a slow disk in ZooKeeper can cause for a moment at every heartbeat. */
+        bool is_paused = r >= 0 && res->error_code == KAFKA_UNKNOWN_SERVER_ERROR;
 
-        if (!vacant) {
+        if (!vacant && !is_paused) {
                 s->vacant_since_ms = 0;
                 return false;
         }

@@ -88,6 +88,9 @@ int64_t zk_negotiated_timeout_ms(const struct zk *z);
  * transaction + 2/3 of the negotiated timeout; 0 when none. [any thread], lock-free. */
 int64_t zk_lease_deadline_ms(const struct zk *z);
 bool zk_lease_valid(const struct zk *z); /* clock_boot_ms() < deadline */
+/* [any thread] Whether a server has accepted the session within its timeout. That needs neither a disk nor a
+ * quorum, so it does not prove that the session lives. */
+bool zk_is_responsive(const struct zk *z);
 /* [any thread] Was @session_id a session of this zk, the current one or one of the last 64 before it? Tells
  * an ephemeral that outlived its session (KAFKA-7165, KAFKA-14845) from another process's. */
 bool zk_session_is_own(const struct zk *z, int64_t session_id);
@@ -113,7 +116,6 @@ int zk_set(struct zk *z, struct loop *loop, const char *path, const char *data, 
            void *userdata) must_check;
 int zk_delete(struct zk *z, struct loop *loop, const char *path, int32_t version, zk_fn fn, void *userdata)
         must_check;
-int zk_sync(struct zk *z, struct loop *loop, zk_fn fn, void *userdata) must_check;
 
 enum zk_op_type {
         ZK_OP_CREATE,

@@ -1,8 +1,9 @@
 /* Makes every read current.
  *
  * A ZooKeeper server responds to reads from its own copy, which can lag behind what another broker has
- * already written and announced. A read is therefore sent only after a sync that began after its submission.
- * One sync covers all reads that are waiting, so a burst of any size costs two. */
+ * already written and announced. A read is therefore sent behind a sync that began after its submission,
+ * which the server completes first. One sync covers all reads that are waiting, so a burst of any size costs
+ * two. */
 #include "zk/zk_internal.h"
 
 bool zk_needs_barrier(const struct zk_req *q)

@@ -147,7 +147,7 @@ struct zk {
         struct list retired;
         struct list queue, sent; /* both in order of submission, hence of deadline */
         struct list delayed;
-        struct zk_req *barrier;     /* the sync in flight, for which the head of the queue waits */
+        struct zk_req *barrier;     /* the sync in flight; later reads wait for the next one */
         uint64_t submitted, synced; /* serials: the latest, and the latest that a completed barrier covers */
         struct list watches;
         struct loop_task work_task;
@@ -171,7 +171,7 @@ struct zk {
 
         /* read by any thread without the lock */
         _Atomic bool connected;
-        _Atomic int64_t session_id, negotiated_ms, lease_deadline_ms;
+        _Atomic int64_t session_id, negotiated_ms, lease_deadline_ms, responsive_until_ms;
 };
 
 /* Every critical section ends here: unlocks, and frees @z when its last reference went meanwhile. */
@@ -181,6 +181,7 @@ void zk_unlock(struct zk *z);
 void zk_set_state(struct zk *z, enum zk_state to);
 void zk_emit(struct zk *z, enum zk_event e);
 void zk_post_work(struct zk *z);
+void zk_note_response(struct zk *z);
 void zk_rouse(struct zk *z); /* there is an operation to watch over */
 void zk_on_chroot(struct zk *z, int rc);
 void zk_session_over(struct zk *z, enum zk_state to);

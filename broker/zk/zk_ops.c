@@ -160,18 +160,6 @@ int zk_delete(struct zk *z, struct loop *loop, const char *path, int32_t version
         return 0;
 }
 
-int zk_sync(struct zk *z, struct loop *loop, zk_fn fn, void *userdata)
-{
-        struct zk_req *q;
-        int r;
-
-        r = build(z, loop, REQ_SYNC, "/", NULL, fn, userdata, &q);
-        if (r < 0)
-                return r;
-        zk_submit(q);
-        return 0;
-}
-
 int zk_delay(struct zk *z, struct loop *loop, int64_t delay_ms, zk_fn fn, void *userdata)
 {
         struct zk_req *q;

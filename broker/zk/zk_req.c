@@ -235,27 +235,36 @@ static void send_barrier(struct zk_req *read)
 
 void zk_pump(struct zk *z)
 {
-        while (z->state == ZKS_CONNECTED && !z->barrier && !list_empty(&z->queue) &&
-               z->h->n_reqs < z->max_inflight) {
+        while (z->state == ZKS_CONNECTED && !list_empty(&z->queue) && z->h->n_reqs < z->max_inflight) {
                 struct zk_req *q = list_entry(z->queue.next, struct zk_req, node);
+                bool is_covered = z->barrier && q->serial <= z->barrier->serial;
 
-                if (zk_needs_barrier(q))
+                if (!zk_needs_barrier(q) || is_covered)
+                        (void)send_operation(q); /* its callback reports a failure */
+                else if (!z->barrier)
                         send_barrier(q);
                 else
-                        (void)send_operation(q); /* its callback reports a failure */
+                        return;
         }
 }
 
-/* The reads that waited for a barrier fail with it, as they would have done in flight. */
+/* Reads fail with their barrier, because the library may have sent them to another server. */
+static void fail_unsynced(struct list *requests, int r)
+{
+        list_for_each_safe (it, tmp, requests) {
+                struct zk_req *read = list_entry(it, struct zk_req, node);
+
+                if (zk_needs_barrier(read))
+                        finish(read, r == -ENOENT ? -EIO : r);
+        }
+}
+
 static void finish_reply(struct zk_req *q, int r)
 {
-        if (q == q->z->barrier && r < 0)
-                list_for_each_safe (it, tmp, &q->z->queue) {
-                        struct zk_req *read = list_entry(it, struct zk_req, node);
-
-                        if (zk_needs_barrier(read))
-                                finish(read, r == -ENOENT ? -EIO : r);
-                }
+        if (q == q->z->barrier && r < 0) {
+                fail_unsynced(&q->z->sent, r);
+                fail_unsynced(&q->z->queue, r);
+        }
         finish(q, r);
 }
 
@@ -333,6 +342,8 @@ void zk_reply_end(struct zk_req *q, int rc, int copied)
         list_remove(&q->handle_node);
         if (q->kind == REQ_HEARTBEAT)
                 h->n_beats--;
+        if (current && rc == ZOK)
+                zk_note_response(z);
         if (current && quorum_confirms(q, rc))
                 extend_lease(z, q->sent_boot_ms);
         if (q->kind == REQ_CHROOT && current && q->version == 1)

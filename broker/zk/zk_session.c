@@ -112,6 +112,11 @@ static void remember_session(struct zk *z, int64_t id)
         z->own_sessions[z->n_own_sessions++] = id;
 }
 
+void zk_note_response(struct zk *z)
+{
+        atomic_store(&z->responsive_until_ms, clock_boot_ms() + atomic_load(&z->negotiated_ms));
+}
+
 static void become_connected(struct zk *z)
 {
         zk_set_state(z, ZKS_CONNECTED);
@@ -132,6 +137,7 @@ static void on_connected(struct zk *z, zhandle_t *zh)
         atomic_store(&z->session_id, id);
         atomic_store(&z->negotiated_ms, zoo_recv_timeout(zh));
         remember_session(z, id);
+        zk_note_response(z);
         if (z->state == ZKS_CONNECTED) {
                 zk_emit(z, ZK_CONNECTED);
         } else if (z->chroot_len > 0) {
@@ -178,6 +184,7 @@ static void end_session(struct zk *z, enum zk_state to)
 {
         zk_set_state(z, to);
         atomic_store(&z->lease_deadline_ms, 0);
+        atomic_store(&z->responsive_until_ms, 0);
         zk_fail_sent(z, -EOWNERDEAD);
         zk_fail_queued(z, -EOWNERDEAD);
         if (!z->h)
@@ -645,6 +652,11 @@ int64_t zk_lease_deadline_ms(const struct zk *z)
 bool zk_lease_valid(const struct zk *z)
 {
         return clock_boot_ms() < atomic_load(&z->lease_deadline_ms);
+}
+
+bool zk_is_responsive(const struct zk *z)
+{
+        return clock_boot_ms() < atomic_load(&z->responsive_until_ms);
 }
 
 bool zk_session_is_own(const struct zk *z, int64_t session_id)

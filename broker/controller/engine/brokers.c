@@ -312,13 +312,6 @@ static void on_ids(struct controller *c, const struct zk_result *res, void *arg)
                 read_done(c, r);
 }
 
-static void on_synced(struct controller *c, const struct zk_result *res, void *arg)
-{
-        (void)arg;
-        if (res->r != 0 || ctl_zk_children(c, ZNODE_BROKER_IDS, WATCH_BROKERS, on_ids, NULL) < 0)
-                read_failed(c);
-}
-
 void brokers_refresh(struct controller *c)
 {
         struct brokers *b = &c->brokers;
@@ -331,8 +324,7 @@ void brokers_refresh(struct controller *c)
         }
         b->reading = true;
         list_splice_back(&b->waiting, &b->waiting_next);
-        /* A sync first: who waits must not be answered from a server that lags. */
-        if (ctl_zk_sync(c, on_synced, NULL) < 0)
+        if (ctl_zk_children(c, ZNODE_BROKER_IDS, WATCH_BROKERS, on_ids, NULL) < 0)
                 read_failed(c);
 }
 

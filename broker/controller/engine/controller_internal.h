@@ -192,7 +192,6 @@ int ctl_zk_children_arg(struct controller *c, const char *path, ctl_zk_fn fn, vo
 int ctl_zk_get_topic(struct controller *c, const char *topic, ctl_zk_fn fn, void *arg, ctl_drop_fn drop)
         must_check;
 bool ctl_zk_topic_watched(const struct controller *c, const char *topic);
-int ctl_zk_sync(struct controller *c, ctl_zk_fn fn, void *arg) must_check;
 int ctl_zk_delay(struct controller *c, int64_t delay_ms, ctl_zk_fn fn, void *arg, ctl_drop_fn drop)
         must_check;
 int ctl_zk_create(struct controller *c, const char *path, const char *data, ctl_zk_fn fn, void *arg)

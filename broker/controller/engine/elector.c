@@ -289,14 +289,6 @@ static void on_controller_verified(struct controller *c, const struct zk_result 
         lost_later(c);
 }
 
-static void on_synced(struct controller *c, const struct zk_result *res, void *arg)
-{
-        if (res->r == 0 && ctl_zk_get(c, ZNODE_CONTROLLER, on_controller_verified, arg, free) == 0)
-                return;
-        free(arg);
-        lost_later(c);
-}
-
 static void on_elected(struct controller *c, const struct zk_result *res, void *arg)
 {
         struct election *e = arg;
@@ -306,7 +298,8 @@ static void on_elected(struct controller *c, const struct zk_result *res, void *
                 free(e);
                 return;
         }
-        if (ctl_outcome_unknown(res->r) && ctl_zk_sync(c, on_synced, e) == 0)
+        if (ctl_outcome_unknown(res->r) &&
+            ctl_zk_get(c, ZNODE_CONTROLLER, on_controller_verified, e, free) == 0)
                 return;
         free(e);
         if (res->r == -EEXIST || res->r == -ESTALE)

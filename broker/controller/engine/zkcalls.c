@@ -216,13 +216,6 @@ int ctl_zk_children_arg(struct controller *c, const char *path, ctl_zk_fn fn, vo
         return read_watched(c, zk_children, path, N_CTL_WATCHES, fn, arg, drop);
 }
 
-int ctl_zk_sync(struct controller *c, ctl_zk_fn fn, void *arg)
-{
-        struct zk_call *call = call_new(c, fn, arg, NULL);
-
-        return call ? submitted(call, zk_sync(c->zk, c->loop, on_result, call)) : -ENOMEM;
-}
-
 int ctl_zk_delay(struct controller *c, int64_t delay_ms, ctl_zk_fn fn, void *arg, ctl_drop_fn drop)
 {
         struct zk_call *call = call_new(c, fn, arg, drop);

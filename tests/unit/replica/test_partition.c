@@ -730,10 +730,47 @@ static void having_led_without_data_leaves_no_trace_in_the_history(void **state)
         assert_int_equal(end, 1);
 }
 
+static bool no_lease(void *userdata)
+{
+        (void)userdata;
+        return false;
+}
+
+static void without_a_lease_only_an_irreplaceable_leader_writes_alone(void **state)
+{
+        struct fixture *f = *state;
+        struct partition_effects e;
+        enum partition_outcome outcome;
+        bool responds = true;
+
+        f->env.confirmation_ms = 1;
+        f->env.lease_valid = no_lease;
+        f->env.zookeeper_responds = lease_of;
+        f->env.userdata = &responds;
+        assert_int_equal(assign(f->p, 1, 5, 5, 1, &outcome), KAFKA_NONE);
+        assert_int_equal(append(f->p).error, KAFKA_NONE);
+        assert_int_equal(partition_flush(f->p, &e), 0);
+        assert_int_equal(partition_high_watermark(f->p), 1);
+
+        responds = false;
+        assert_int_equal(append(f->p).error, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        responds = true;
+        partition_set_unclean_enabled(f->p, true);
+        assert_int_equal(append(f->p).error, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        partition_set_unclean_enabled(f->p, false);
+        partition_set_min_isr(f->p, 2, 0, &e);
+        assert_int_equal(append(f->p).error, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        partition_set_min_isr(f->p, 1, 0, &e);
+        assert_int_equal(assign(f->p, 1, 6, 6, 2, &outcome), KAFKA_NONE);
+        assert_int_equal(append(f->p).error, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        f->env.zookeeper_responds = f->env.lease_valid = NULL;
+}
+
 int main(void)
 {
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
         const struct CMUnitTest tests[] = {
+                TEST(without_a_lease_only_an_irreplaceable_leader_writes_alone),
                 TEST(an_append_of_an_earlier_leadership_is_lost_even_if_the_hw_passes_it),
                 TEST(a_verification_is_void_after_a_marker_or_a_change_of_leader),
                 TEST(an_append_survives_a_new_epoch_of_the_same_leadership),

@@ -419,7 +419,7 @@ static void it_may_be_freed_from_a_callback_of_its_own(void **state)
         client_connected(c);
         assert_int_equal(zk_exists(c->z, c->loop, "/n", on_seen_watch, free_from_callback, &f), 0);
         for (int i = 0; i < 10; i++)
-                assert_int_equal(zk_sync(c->z, c->loop, on_seen, other), 0);
+                assert_int_equal(zk_exists(c->z, c->loop, "/", NULL, on_seen, other), 0);
         assert_int_equal(seen_wait(f.s), -ENOENT);
         seen_wait_calls(other, 10);
         client_free(c);

@@ -57,7 +57,7 @@ static void operations_of_every_kind_return_what_the_server_has(void **state)
         assert_int_equal(zk_children(c->z, c->loop, "/a", NULL, on_seen, s), 0);
         assert_int_equal(seen_wait(s), 0);
         assert_int_equal(s->n_children, 1);
-        assert_int_equal(zk_sync(c->z, c->loop, on_seen, s), 0);
+        assert_int_equal(zk_exists(c->z, c->loop, "/", NULL, on_seen, s), 0);
         seen_wait_calls(s, 2);
         assert_int_equal(s->r, 0);
         assert_int_equal(zk_children(c->z, c->loop, "/", NULL, on_seen, s), 0);
