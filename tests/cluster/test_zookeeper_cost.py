@@ -63,14 +63,17 @@ class Cost(BackupCase):
         return found
 
     def grow_to(self, topics):
-        present = len(self.zk.children("/brokers/topics"))
+        # The client sends no pings, so a connection would not outlast the creations and samples in between.
+        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+            present = len(zk.children("/brokers/topics"))
         for first in range(present, topics, 500):
             names = [f"t{i}" for i in range(first, min(first + 500, topics))]
-            for name in names[::5]:
-                self.zk.create(f"/kafka-acl/Topic/{name}", json.dumps(ACL).encode())
-                self.zk.create(f"/config/users/{name}", settings(producer_byte_rate="1000000"))
-            for name in names[::25]:
-                self.zk.make(f"/config/users/{name}/clients/c", settings(producer_byte_rate="1000000"))
+            with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+                for name in names[::5]:
+                    zk.create(f"/kafka-acl/Topic/{name}", json.dumps(ACL).encode())
+                    zk.create(f"/config/users/{name}", settings(producer_byte_rate="1000000"))
+                for name in names[::25]:
+                    zk.make(f"/config/users/{name}/clients/c", settings(producer_byte_rate="1000000"))
             self.create(*names)
 
     def costs(self, topics):
