@@ -212,7 +212,7 @@ class Restored(LossCase):
         with self.zk() as zk:  # each change starts a backup, which must not overwrite the number
             zk.create("/config/changes/wake")
             zk.set(f"/stepdown/backups/{broker.id}", b"0")
-            zk.delete("/config/changes/wake")
+            zk.create("/config/changes/wake-again")
         c.wait_for("it has exited", lambda: not broker.running())
         self.assertIn("gone back in time while this broker was running", broker.log)
         self.assert_start_fails(broker.id, "ZooKeeper has gone back in time")
@@ -432,6 +432,7 @@ class EarlierTopics(LossCase):
     def test_an_unfinished_deletion_is_completed(self):
         self.cluster[3].stop()
         with self.zk() as zk:
+            zk.delete("/stepdown/deleted/3")  # as for a broker of release 0.5, which the deletion waits for
             zk.create(f"/admin/delete_topics/{self.topic}")
         c.wait_for("a backup has the request",
                    lambda: self.topic in json.loads((self.data(1) / BACKUP).read_text()[9:])["deleting"])
