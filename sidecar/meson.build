@@ -52,7 +52,6 @@ sidecar_lib = static_library('sidecar', files(
         'driver/kafka/lag.c',
         'driver/kafka/link.c',
         'driver/kafka/monitoring.c',
-        'driver/kafka/offsets.c',
         'driver/kafka/orders.c',
         'driver/kafka/orders_core.c',
         'driver/kafka/own_broker.c',

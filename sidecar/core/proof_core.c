@@ -34,6 +34,18 @@ void proof_note_silence(struct stop_proof *p)
         p->has_begun = true;
 }
 
+void proof_note_followers(struct stop_proof *p, int64_t leaders, int64_t unreplicated)
+{
+        if (leaders == PROOF_UNKNOWN)
+                return;
+        /* Kafka has fenced the broker or held an election of its own. The truncated logs then look caught up.
+         */
+        if (leaders < p->exposed)
+                p->abandoned = PROOF_UNKNOWN;
+        if (unreplicated != PROOF_UNKNOWN)
+                p->exposed = unreplicated > 0 ? leaders : 0;
+}
+
 void proof_merge(struct stop_proof *p, const struct stop_proof *other)
 {
         if (!other->has_begun)
@@ -54,9 +66,10 @@ json_t *proof_to_json(const struct stop_proof *p)
 {
         if (!p->has_begun)
                 return json_null();
-        return json_pack("{s:I, s:I, s:I, s:I, s:b, s:b}", "process_ms", (json_int_t)p->process_ms, "epoch",
-                         (json_int_t)p->epoch, "baseline", (json_int_t)p->baseline, "abandoned",
-                         (json_int_t)p->abandoned, "counted", p->is_counted, "leads", p->leads);
+        return json_pack("{s:I, s:I, s:I, s:I, s:I, s:b, s:b}", "process_ms", (json_int_t)p->process_ms,
+                         "epoch", (json_int_t)p->epoch, "baseline", (json_int_t)p->baseline, "abandoned",
+                         (json_int_t)p->abandoned, "exposed", (json_int_t)p->exposed, "counted",
+                         p->is_counted, "leads", p->leads);
 }
 
 struct stop_proof proof_from_json(const json_t *parent)
@@ -70,6 +83,7 @@ struct stop_proof proof_from_json(const json_t *parent)
                 .epoch = json_get_int(o, "epoch", PROOF_UNKNOWN),
                 .baseline = MAX(json_get_int(o, "baseline", 0), INT64_C(0)),
                 .abandoned = MAX(json_get_int(o, "abandoned", PROOF_UNKNOWN), (int64_t)PROOF_UNKNOWN),
+                .exposed = json_get_int(o, "exposed", 0),
                 .has_begun = true,
                 .is_counted = json_get_flag(o, "counted"),
                 .leads = json_get_flag(o, "leads")};

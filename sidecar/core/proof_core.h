@@ -18,6 +18,7 @@ struct stop_proof {
         int64_t epoch;      /* of its last response */
         int64_t baseline;   /* its count when the stop began */
         int64_t abandoned;  /* records since then, or PROOF_UNKNOWN */
+        int64_t exposed;    /* Kafka: its leaders when their followers were last found behind; else 0 */
         bool has_begun;
         bool is_counted; /* the broker keeps such a count */
         bool leads;      /* when it was last seen, it led partitions or may have */
@@ -32,6 +33,10 @@ struct proof_sighting {
 void proof_note(struct stop_proof *p, struct proof_sighting seen);
 /* The broker has not responded. If it never has, the stop answers for the whole life of its process. */
 void proof_note_silence(struct stop_proof *p);
+/* Apache Kafka counts nothing, so its driver's responses stand in: the broker has @leaders, whose followers
+ * lack
+ * @unreplicated records. Both may be PROOF_UNKNOWN. */
+void proof_note_followers(struct stop_proof *p, int64_t leaders, int64_t unreplicated);
 /* A caller with the proof @other joins the stop of @p, which then covers both. */
 void proof_merge(struct stop_proof *p, const struct stop_proof *other);
 /* The records at risk, given the number that the controller has @counted. Both may be PROOF_UNKNOWN. */

@@ -190,7 +190,7 @@ static void note_end(struct drain_run *run, enum drain_phase from)
 {
         const struct drain *d = &run->core;
         /* Redpanda has no place for a declaration. */
-        bool is_recorded = d->ruling.gap == GAP_NONE && run->config->broker_kind != BROKER_REDPANDA;
+        bool is_recorded = d->ruling.gap != GAP_NO_SLOT && run->config->broker_kind != BROKER_REDPANDA;
 
         if (!drain_phase_is_ended(d->state) || from == d->state)
                 return;
@@ -336,6 +336,16 @@ static void on_withdrawn(const struct controller_result *res, void *userdata)
         feed(userdata, &ev);
 }
 
+static void note_followers(struct drain_run *run, int32_t leaders)
+{
+        const struct drain_status *s = &run->status;
+        int64_t unreplicated = s->unreplicated.known ? s->unreplicated.n : PROOF_UNKNOWN;
+        /* A holder's own elections are measured, but they delay its followers and reach Metadata late. */
+        bool may_elect = s->slot.held && s->slot.broker == run->broker;
+
+        proof_note_followers(&run->request.proof, leaders, may_elect ? 0 : unreplicated);
+}
+
 static void on_controller(const struct controller_result *res, void *userdata)
 {
         struct drain_event ev = {
@@ -354,6 +364,7 @@ static void on_controller(const struct controller_result *res, void *userdata)
         } else if (res->drain) {
                 ev.endpoint = learn_endpoint(run, res->base);
                 note_drain_answer(run, res->drain, &ev);
+                note_followers(run, res->drain->remaining);
         } else {
                 ev.type = DRAIN_EV_CONTROLLER_REFUSAL;
                 ev.zookeeper_down = res->zookeeper_down;
@@ -368,6 +379,7 @@ static void on_controller(const struct controller_result *res, void *userdata)
                 ev.drain_ended = res->drain_ended;
                 if (res->slot_held || res->unsafe) {
                         run->status.slot = *res->slot;
+                        note_followers(run, res->remaining);
                         ev.ahead = observe_wait(res, &run->status.forecast);
                 }
         }

@@ -52,6 +52,62 @@ class LogEnds(unittest.TestCase):
         record = self.force()
         self.assertEqual((record["gap"], record["records_at_risk"]), ("records_at_risk", None))
 
+    def test_a_log_that_is_longer_than_the_leaders_proves_nothing(self):
+        self.set_ends(100, 100, 140)
+        self.assertEqual([self.cause(broker) for broker in (1, 2)], ["unreplicated", "spare_behind"])
+
+    def wait_through(self, event):
+        """The stop's status, if @event happens during its wait."""
+        self.fleet.sidecar(1)
+        c.wait_for("the slot has a record", lambda: self.kafka.records)
+        stop = self.fleet.begin_stop(1)
+        c.wait_for("the stop waits", lambda: self.fleet.get(1, "/status").get("unreplicated_records") == 40)
+        event()
+        self.assertEqual(stop.wait(120), 0)
+        status = self.fleet.get(1, "/status")
+        return status["gap"], status["records_at_risk"]
+
+    def test_followers_that_catch_up_during_the_wait_leave_no_gap(self):
+        self.assertEqual(self.wait_through(lambda: self.set_ends(100, 100, 100)), (None, 0))
+
+    def test_an_election_by_kafka_during_the_wait_is_not_taken_for_a_catch_up(self):
+        def elect():
+            self.kafka.add_topic("t", [(3, 2, 1)])
+            self.set_ends(100, 60, 60)
+
+        self.assertEqual(self.wait_through(elect), ("records_at_risk", None))
+
+    def stop_in_shutdown(self):
+        return json.loads(self.fleet.run(1, "drain", "--wait", "--before-stop", "--cluster-shutdown", "--json").stdout)
+
+    def create_slot(self):
+        self.fleet.sidecar(2)
+        c.wait_for("the slot has a record", lambda: self.kafka.records)
+
+    def test_records_at_risk_do_not_make_a_shutdown_unrecorded(self):
+        self.create_slot()
+        record = self.stop_in_shutdown()
+        self.assertEqual((record["gap"], record["records_at_risk"]), ("records_at_risk", 40))
+        self.assertNotIn("cannot record", str(record))
+
+    def test_an_unrecorded_shutdown_also_counts_the_records(self):
+        self.create_slot()
+        self.kafka.rejects_writes = True
+        record = self.stop_in_shutdown()
+        self.assertEqual((record["gap"], record["records_at_risk"]), ("records_at_risk", 40))
+
+    def test_a_stop_in_a_shutdown_is_unprotected_if_its_leaders_are_unknown(self):
+        self.create_slot()
+        self.kafka.fails_downloads = True
+        record = self.stop_in_shutdown()
+        self.assertEqual((record["gap"], record["records_at_risk"]), ("records_at_risk", None))
+
+    def test_a_leader_without_the_commands_listener_is_not_taken_for_none(self):
+        self.kafka.hide_leaders("t")
+        result = self.command("preferred-election")
+        self.assertEqual((result.returncode, self.kafka.requests["ElectLeaders"]), (75, 0))
+        self.assertIn(b"cannot read the leader's log end", result.stderr)
+
     def test_the_gate_holds_a_leader_until_its_followers_have_the_records(self):
         _, evict = self.fleet.gate()
         self.assertFalse(c.wait_for("the gate names them", lambda: "40 records" in str(r := evict(1)) and r)["allowed"])
@@ -75,7 +131,8 @@ class LogEnds(unittest.TestCase):
         plan = self.fleet.dir / "plan.json"
         for replicas, requests in ([2, 3], 0), ([2, 4], 0), ([2], 1), ([3, 4, 1], 1):
             plan.write_text(json.dumps({"partitions": [{"topic": "t", "partition": 0, "replicas": replicas}]}))
-            self.command("reassign", "--execute", "--reassignment-json-file", plan)
+            result = self.command("reassign", "--execute", "--reassignment-json-file", plan)
+            self.assertEqual(b"keep the leader among" in result.stderr, replicas == [2, 4], result)
             self.assertEqual(self.kafka.requests.pop("AlterPartitionReassignments", 0), requests, replicas)
 
 

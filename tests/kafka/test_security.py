@@ -1,14 +1,18 @@
 """TLS, SASL and ACLs with Apache Kafka 4.4: each missing right is named, and the documented ones suffice."""
 
+import contextlib
 import functools
 import json
+import subprocess
 
 import cluster as c
 from certificates import Authority
+from kafka_load import KafkaLoad
 from secure_cluster import MECHANISMS, jaas, password, write_properties
-from stock_kafka import SLOT_TOPIC, StockKafka, StockKafkaCase, result_of
+from stock_kafka import SLOT_TOPIC, StockKafka, StockKafkaCase, metadata, result_of
 
-USERS = ("admin", "sidecar", "partial", "historian", "untidy")
+USERS = ("admin", "sidecar", "partial", "historian", "untidy", "documented", "blind", "reader")
+TURN_S = 45  # by then, one of the waiting nodes has had its turn by the clock
 
 
 class SecureKafka(StockKafka):
@@ -159,3 +163,48 @@ class Security(StockKafkaCase):
         for command in (["check", 2], ["cluster"], ["broker", 2], ["drain", "--wait", "--broker", 2, "--socket", ""]):
             self.expect(lambda command=command: self.query(config, *command), 1, "ACLs hide topic orders")
         self.assertEqual(json.loads(self.cluster.ask("cluster", "--json").stdout)["slot_holders"], [])
+
+    def test_an_election_does_not_skip_hidden_topics_silently(self):
+        self.allow("blind", "Alter", "--cluster")
+        self.expect(lambda: self.query(self.login("blind"), "preferred-election"), 1, "ACLs hide topic")
+        self.allow("blind", "Describe", "--topic", "*")
+        self.expect(lambda: self.query(self.login("blind"), "preferred-election"), 0)
+
+    def settings_for(self, user):
+        """The rights that any stop needs, except those for the slot."""
+        self.allow(user, "Describe,DescribeConfigs", "--topic", "*")
+        self.allow(user, "Describe,Alter", "--cluster")
+        return {"bootstrap.servers": self.servers(), "client.properties": str(self.login(user)),
+                "deadline.policy": "block"}
+
+    def test_a_missing_right_for_the_slot_opens_no_exit(self):
+        node = self.cluster[1]
+        self.cluster.use_sidecars(self.settings_for("reader") | {"broker.silent.budget": "6s"})
+        self.expect(lambda: node.stepdown("check", 1), 1, f"Read on topic {SLOT_TOPIC}")
+        stops = [self.enterContext(each.begin_stop()) for each in self.cluster.brokers]
+        for stop in stops:
+            self.addCleanup(stop.kill)
+
+        def ended():
+            return [result_of(stop) for stop in stops if stop.poll() is not None]
+
+        for right in ("Read", "Write"):
+            c.wait_for(f"{right} is named", lambda r=right: f"{r} on topic" in str(node.status()), interval=0.5)
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                stops[0].wait(TURN_S)
+            self.assertEqual(ended(), [])
+            self.allow("reader", right, "--topic", SLOT_TOPIC)
+        self.assertIsNone(c.wait_for("one stop goes ahead", ended)[0]["unprotected"])
+
+    def test_with_the_documented_rights_a_broker_regains_its_leaders_under_steady_load(self):
+        node = self.cluster[1]
+        self.allow("documented", "Read,Write", "--topic", SLOT_TOPIC)
+        self.cluster.use_sidecars(self.settings_for("documented"))
+        self.expect(lambda: node.stepdown("check", 1), 0)
+        with KafkaLoad(self.cluster, "orders", 12, rate=1000, acks=1) as load:
+            load.wait_acked(2000)
+            self.assertIsNone(node.restart_unit()["unprotected"])
+            node.wait_running(180)
+            self.cluster.wait_idle()
+            c.wait_for("it leads again", lambda: {p["leader"] for p in metadata(node).values()
+                                                  if p["replicas"][0] == node.id} == {node.id})

@@ -394,7 +394,7 @@ static void measure(const struct fake_kafka *k, struct lags *lags)
                                         ? 0
                                         : k->now.nodes[l->follower].lacks;
 
-                l->leader_end = lacks;
+                l->leader_end = l->later_end = lacks;
                 l->follower_end = 0;
                 if (!lag_is_caught_up(l))
                         lags->items[kept++] = *l;

@@ -21,7 +21,7 @@ VERSIONS = {"Produce": 9, "Fetch": 11, "ListOffsets": 7, "Metadata": 12, "ApiVer
             "AlterPartitionReassignments": 0, "ListPartitionReassignments": 0, "DescribeQuorum": 1}
 CONTROLLERS = (1001, 1002, 1003)
 SLOT = "__stepdown"
-UNKNOWN_TOPIC, NOT_ENOUGH_REPLICAS, TOPIC_EXISTS = 3, 19, 36
+UNKNOWN_TOPIC, NOT_ENOUGH_REPLICAS, TOPIC_EXISTS, LISTENER_NOT_FOUND = 3, 19, 36, 72
 TOPIC_SETTING, BROKER_DEFAULT = 1, 5
 LOG_APPEND_TIME = 0x08
 ANY_REPLICA = -2
@@ -49,7 +49,7 @@ class FakeLargeKafka:
         self.assignments, self.configs, self.encoded, self.records = {}, {}, {}, []
         self.logs = collections.defaultdict(dict)  # broker -> topic -> its part of a DescribeLogDirs response
         self.lagging, self.hung_disks, self.rejects_writes = set(), set(), False
-        self.exited, self.exits_at_download = set(), False
+        self.exited, self.exits_at_download, self.fails_downloads = set(), False, False
         self.log_ends = {}  # by broker, of all its replicas: a function that returns the offset, or -1 for none
         self.requests, self.downloads, self.largest_batch = collections.Counter(), 0, 0
         for topic in range(topics):
@@ -100,14 +100,18 @@ class FakeLargeKafka:
         changed, self.lagging = self.lagging ^ set(brokers), set(brokers)
         self.encoded.update({name: self.encode_topic(name) for broker in changed for name in list(self.logs[broker])})
 
-    def encode_topic(self, name):
+    def hide_leaders(self, name):
+        """As if they lacked the client's listener."""
+        self.encoded[name] = self.encode_topic(name, LISTENER_NOT_FOUND)
+
+    def encode_topic(self, name, error=0):
         """A topic with a placement has one observer."""
         observed = "confluent.placement.constraints" in self.configs.get(name, ())
         partitions = []
         for index, replicas in enumerate(self.assignments.get(name, ())):
             isr = tuple(b for b in replicas[:len(replicas) - observed] if b not in self.lagging)
-            partitions.append(wire.i16(0) + wire.i32(index) + wire.i32(isr[0]) + wire.i32(0) + id_list(replicas)
-                              + id_list(isr) + id_list(()) + wire.TAGS)
+            partitions.append(wire.i16(error) + wire.i32(index) + wire.i32(-1 if error else isr[0]) + wire.i32(0)
+                              + id_list(replicas) + id_list(isr) + id_list(()) + wire.TAGS)
         return (wire.i16(0 if partitions else UNKNOWN_TOPIC) + wire.string(name, True)
                 + uuid.uuid5(uuid.NAMESPACE_OID, name).bytes + wire.i8(0) + compact(partitions) + wire.i32(-1)
                 + wire.TAGS)
@@ -145,6 +149,8 @@ class FakeLargeKafka:
 
     def on_metadata(self, _broker, request):
         if request["Topics"] is None:
+            if self.fails_downloads:
+                raise ConnectionResetError
             self.downloads += 1
             topics = list(self.encoded.values())
         else:

@@ -89,7 +89,9 @@ static void print_progress(int32_t broker, const struct progress_doc *p)
                 printf("it leads no partition\n");
         else
                 printf("it still leads %lld partition%s%s\n", leaders, leaders == 1 ? "" : "s",
-                       p->pending ? "; leaders are still moving" : " that no other replica can take now");
+                       p->pending
+                               ? "; leaders are still moving, or wait for their followers: see stepdown check"
+                               : " that no other replica can take now");
 }
 
 static int run(const struct cli_verb *self, int argc, char **argv)

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "cli/kafka/hidden_topics.h"
 #include "cli/kafka/partition_choice.h"
 #include "cli/kafka/successors.h"
 #include "wire/error.h"
@@ -92,7 +93,7 @@ static void drop_unneeded(struct elect_leaders_response_replica_election_result 
 }
 
 /* The result for a partition that no request has named. */
-static int report_behind(struct arena *a, const struct znode_partition *p,
+static int report_behind(struct arena *a, const struct znode_partition *p, const char *why,
                          struct elect_leaders_response_replica_election_result *ret)
 {
         struct elect_leaders_response_partition_result *result = arena_alloc(a, 1, sizeof(*result));
@@ -103,7 +104,7 @@ static int report_behind(struct arena *a, const struct znode_partition *p,
         *result = (struct elect_leaders_response_partition_result){
                 .partition_id = p->partition,
                 .error_code = KAFKA_PREFERRED_LEADER_NOT_AVAILABLE,
-                .error_message = wire_str(SUCCESSOR_BEHIND)};
+                .error_message = wire_str(why)};
         *ret = (struct elect_leaders_response_replica_election_result){wire_str(topic), {result, 1}};
         return 0;
 }
@@ -131,7 +132,7 @@ static int elect_in_batches(struct cluster *c, enum elect_type type, const struc
                 if (r == 0 && s.ready.n > 0)
                         r = elect_batch(c, type, &s.ready, &res);
                 for (size_t i = 0; r == 0 && i < s.behind.n && n < l->n; i++)
-                        r = report_behind(&c->arena, &s.behind.items[i], &topics[n++]);
+                        r = report_behind(&c->arena, &s.behind.items[i], s.why[i], &topics[n++]);
                 if (r != 0)
                         return r;
                 error = res->error_code;
@@ -146,6 +147,18 @@ static int elect_in_batches(struct cluster *c, enum elect_type type, const struc
         return 0;
 }
 
+/* A topic that ACLs hide cannot be measured, and must not pass for one that needs no election. The search can
+ * block on a disk, so a user who may describe all topics is spared it. */
+static int require_all_topics(struct cluster *c, const struct metadata_response *all)
+{
+        struct metadata_response *m;
+        int r = cluster_metadata(c, "", &m); /* only the ACL for all topics covers this name */
+
+        if (r == 0 && m->topics.n == 1 && m->topics.items->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+                return hidden_topics_check(c, all);
+        return r;
+}
+
 int elect_leaders(struct cluster *c, enum elect_type type, const struct znode_partition_list *partitions,
                   const struct elect_leaders_response **ret)
 {
@@ -154,6 +167,8 @@ int elect_leaders(struct cluster *c, enum elect_type type, const struct znode_pa
         /* An unclean election replaces no leader, and its user has accepted the loss. */
         int r = type == ELECT_PREFERRED ? successors_metadata(c, &m) : 0;
 
+        if (r == 0 && m && !partitions)
+                r = require_all_topics(c, m);
         if (r == 0 && m && !partitions)
                 r = partitions_choose(m, NULL, -1, &all);
         if (r != 0)

@@ -6,6 +6,7 @@
 #include "cli/kafka/zk_cluster.h"
 #include "driver/kafka/lag.h"
 #include "driver/kafka/view_core.h"
+#include "wire/error.h"
 
 #define REQUEST_MS INT64_C(5000)
 
@@ -60,6 +61,12 @@ static const struct metadata_response_partition *find(const struct metadata_resp
         return t ? cluster_partition(t, item->partition) : NULL;
 }
 
+/* Metadata names no leader if that broker lacks the command's listener. */
+static bool has_leader(const struct metadata_response *m, const struct metadata_response_partition *p)
+{
+        return cluster_is_live(m, p->leader_id) || p->error_code == KAFKA_LISTENER_NOT_FOUND;
+}
+
 /* Appends a struct lag for each replica that may take over @l->items[@at]. */
 static int add_candidates(const struct metadata_response *m, enum leader_change change,
                           const struct znode_partition_list *l, size_t at, struct buf *out)
@@ -71,8 +78,7 @@ static int add_candidates(const struct metadata_response *m, enum leader_change 
         int r = 0;
 
         /* No running leader loses its place. The controller reports a partition that does not exist. */
-        if (!p || !cluster_is_live(m, p->leader_id) ||
-            (change == CHANGE_TO_ASSIGNED && ids_contain(ids, n, p->leader_id)))
+        if (!p || !has_leader(m, p) || (change == CHANGE_TO_ASSIGNED && ids_contain(ids, n, p->leader_id)))
                 return 0;
         if (change != CHANGE_TO_ASSIGNED) {
                 ids = change == CHANGE_TO_PREFERRED ? p->replica_nodes.items : p->isr_nodes.items;
@@ -112,13 +118,28 @@ static int measure(struct cluster *c, const struct metadata_response *m, struct 
         return r < 0 ? r : lag_measure(&from, lags);
 }
 
+static const char *explain(const struct lag *l, enum leader_change change)
+{
+        if (l->leader_end == LAG_UNKNOWN)
+                return "cannot read the leader's log end; check that this host reaches the leader, and that "
+                       "the "
+                       "login of --command-config has Describe on the topic";
+        /* Below min.insync.replicas the high watermark stands still, so no retry would succeed. */
+        if (l->follower == LAG_OUTSIDER && change == CHANGE_TO_ASSIGNED)
+                return "a replica outside the ISR could take over without the newest records; retry, or keep "
+                       "the "
+                       "leader among the replicas until the others are in sync";
+        return "the next leader is not known to have all records; retry when the replicas have caught up";
+}
+
 int successors_split(struct cluster *c, const struct metadata_response *m, enum leader_change change,
                      const struct znode_partition_list *l, struct successors *ret)
 {
         struct znode_partition *items = arena_alloc(&c->arena, 2 * l->n + 1, sizeof(*items));
+        const char **why = arena_alloc(&c->arena, l->n + 1, sizeof(*why));
         cleanup_with(buf_donep) struct buf candidates = {0};
         struct lags lags;
-        int r = items ? 0 : -ENOMEM;
+        int r = items && why ? 0 : -ENOMEM;
 
         for (size_t i = 0; r == 0 && i < l->n; i++)
                 r = add_candidates(m, change, l, i, &candidates);
@@ -127,12 +148,14 @@ int successors_split(struct cluster *c, const struct metadata_response *m, enum 
                 r = measure(c, m, &lags);
         if (r != 0)
                 return r;
-        *ret = (struct successors){.ready.items = items, .behind.items = items + l->n};
+        *ret = (struct successors){.ready.items = items, .behind.items = items + l->n, .why = why};
         for (size_t i = 0, at = 0; i < l->n; i++) {
                 struct znode_partition_list *to = &ret->ready;
 
-                for (; at < lags.n && (size_t)lags.items[at].index == i; at++)
+                for (; at < lags.n && (size_t)lags.items[at].index == i; at++) {
                         to = &ret->behind;
+                        why[to->n] = explain(&lags.items[at], change);
+                }
                 to->items[to->n++] = l->items[i];
         }
         return 0;
@@ -146,8 +169,8 @@ static int require(struct cluster *c, const struct metadata_response *m, enum le
 
         if (r != 0 || s.behind.n == 0)
                 return r;
-        (void)snprintf(c->error, sizeof(c->error), "partition [%.249s,%d]: " SUCCESSOR_BEHIND,
-                       s.behind.items->topic, s.behind.items->partition);
+        (void)snprintf(c->error, sizeof(c->error), "partition [%.249s,%d]: %s", s.behind.items->topic,
+                       s.behind.items->partition, s.why[0]);
         return -EBUSY;
 }
 

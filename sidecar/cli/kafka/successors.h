@@ -4,9 +4,6 @@
 
 #include "cli/kafka/cluster.h"
 
-#define SUCCESSOR_BEHIND                                                                                     \
-        "the next leader is not known to have all records; retry when the replicas have caught up"
-
 /* A request, by the replicas that it lets Kafka elect. */
 enum leader_change {
         CHANGE_TO_PREFERRED,
@@ -23,6 +20,7 @@ int successors_metadata(struct cluster *c, struct metadata_response **ret) must_
 struct successors {
         struct znode_partition_list ready;  /* the request may name these */
         struct znode_partition_list behind; /* a replica that may be elected is not known to be caught up */
+        const char **why;                   /* for each of `behind`: the cause and the way out */
 };
 /* Reads the log ends for the sorted list @l. Send the request immediately afterwards. */
 int successors_split(struct cluster *c, const struct metadata_response *m, enum leader_change change,

@@ -18,13 +18,11 @@ struct tracked {
         int64_t sized_ms;
 };
 
-/* One sample. The arrays are parallel to `awaited`, and hold -1 where nothing is known. */
 struct sample {
         struct kafka *k;
         const struct kafka_view *view;
         const struct kafka_node *node;
-        struct offsets_query awaited;
-        int64_t *end, *start, *leader_end;
+        struct lags awaited;
 };
 
 static void tracked_free(struct tracked *t)
@@ -59,24 +57,6 @@ static struct tracked *find_tracked(struct kafka *k, int32_t broker)
         return NULL;
 }
 
-/* Replicas that a reassignment is adding come last, because a restarted broker is back without them. */
-static int32_t list_awaited(const struct kafka_view *v, int32_t broker, const struct lags *in_isr,
-                            int32_t *ret)
-{
-        bool only_adds = in_isr->n == 0 && view_tally(v, broker).behind == 0;
-        int32_t n = 0;
-
-        for (int32_t i = 0; i < v->n_partitions; i++) {
-                const struct kafka_partition *p = &v->partitions[i];
-                bool copies = only_adds ? partition_is_adding(p, broker)
-                                        : partition_is_behind(p, broker) || followers_include(v, in_isr, p);
-
-                if (copies && !partition_is_lost(v, p, broker))
-                        ret[n++] = i;
-        }
-        return n;
-}
-
 /* A size is kept once it is known, because a new one would look like progress or like a setback. */
 static void learn_record_size(const struct sample *s, struct tracked *t,
                               const struct describe_log_dirs_response_topic *topic)
@@ -88,13 +68,13 @@ static void learn_record_size(const struct sample *s, struct tracked *t,
                 const struct describe_log_dirs_response_partition *log = &topic->partitions.items[i];
                 const struct kafka_partition *found =
                         view_partition(s->view, topic->name, log->partition_index);
-                ptrdiff_t at = offsets_query_find(&s->awaited, found);
+                const struct lag *l = found ? followers_find(s->view, &s->awaited, found) : NULL;
 
-                if (at < 0 || log->is_future_key || s->start[at] < 0 || s->end[at] <= s->start[at])
+                if (!l || log->is_future_key || l->follower_start < 0 || l->follower_end <= l->follower_start)
                         continue;
                 p = found;
                 bytes += (double)log->partition_size;
-                records += (double)(s->end[at] - s->start[at]);
+                records += (double)(l->follower_end - l->follower_start);
         }
         mean = p && bytes > 0 ? malloc(sizeof(*mean)) : NULL;
         if (mean)
@@ -104,19 +84,17 @@ static void learn_record_size(const struct sample *s, struct tracked *t,
 }
 
 /* Only the broker that is behind reports sizes, so that a forecast cannot occupy a healthy one's threads. */
-static void learn_record_sizes(const struct sample *s, struct tracked *t)
+static void learn_record_sizes(struct sample *s, struct tracked *t)
 {
         struct describe_log_dirs_response res;
         bool needed = false;
 
-        for (int32_t i = 0; i < s->awaited.n; i++)
-                needed |=
-                        s->end[i] > 0 &&
-                        !map_get_str(t->record_bytes, s->view->partitions[s->awaited.indexes[i]].topic->name);
+        for (const struct lag *l = s->awaited.items; l < s->awaited.items + s->awaited.n; l++)
+                needed |= l->follower_end > 0 && !map_get_str(t->record_bytes, l->topic);
         if (!needed || clock_mono_ms() - t->sized_ms < SIZES_AGAIN_MS)
                 return;
         t->sized_ms = clock_mono_ms();
-        if (kafka_list_offsets(s->k, &s->awaited, s->node, OFFSETS_LOG_START, s->start) < 0 ||
+        if (kafka_read_offsets(s->k, LAG_FOLLOWER_START, &s->awaited) < 0 ||
             kafka_ask_blocking(s->k, KAFKA_DISKS, s->node, KEY_DESCRIBE_LOG_DIRS,
                                &(struct describe_log_dirs_request){.topics.n = -1}, &res) < 0)
                 return;
@@ -126,25 +104,19 @@ static void learn_record_sizes(const struct sample *s, struct tracked *t)
 }
 
 /* A request that fails leaves its offsets unknown, and with them the sum. */
-static int64_t measure(const struct sample *s, struct tracked *t)
+static int64_t measure(struct sample *s, struct tracked *t)
 {
-        const struct kafka_view *v = s->view;
         struct backlog sum = {0};
 
-        if (node_responds(s->node) &&
-            kafka_list_offsets(s->k, &s->awaited, s->node, OFFSETS_LOG_END, s->end) == 0)
-                learn_record_sizes(s, t);
-        for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++)
-                if (n != s->node && node_responds(n))
-                        (void)!kafka_list_offsets(s->k, &s->awaited, n, OFFSETS_LEADER_END, s->leader_end);
-        for (int32_t i = 0; i < s->awaited.n; i++) {
-                const double *size =
-                        map_get_str(t->record_bytes, v->partitions[s->awaited.indexes[i]].topic->name);
+        if (kafka_read_offsets(s->k, LAG_FOLLOWER_END, &s->awaited) < 0)
+                return CATCH_UP_UNKNOWN;
+        learn_record_sizes(s, t);
+        if (kafka_read_offsets(s->k, LAG_LEADER_END, &s->awaited) < 0)
+                return CATCH_UP_UNKNOWN;
+        for (const struct lag *l = s->awaited.items; l < s->awaited.items + s->awaited.n; l++) {
+                const double *size = map_get_str(t->record_bytes, l->topic);
 
-                backlog_add(&sum,
-                            s->end[i] < 0 || s->leader_end[i] < 0
-                                    ? CATCH_UP_UNKNOWN
-                                    : MAX(s->leader_end[i] - s->end[i], INT64_C(0)),
+                backlog_add(&sum, lag_records(l) == LAG_UNKNOWN ? CATCH_UP_UNKNOWN : lag_records(l),
                             size ? *size : 0);
         }
         return backlog_bytes(&sum);
@@ -154,10 +126,7 @@ int kafka_report_catch_up(struct kafka *k)
 {
         const struct kafka_view *v = &k->round->view;
         const struct kafka_node *n = view_node(v, k->request->broker);
-        size_t count = n ? (size_t)n->replicas : 0;
-        int32_t *awaited = arena_alloc(&k->arena, count + 1, sizeof(*awaited));
-        struct sample s = {.k = k, .view = v, .node = n, .awaited = {.view = v, .indexes = awaited}};
-        int64_t *offsets = arena_alloc(&k->arena, 3 * count + 1, sizeof(*offsets));
+        struct sample s = {.k = k, .view = v, .node = n};
         struct catch_up_forecast f;
         struct tracked *t;
         struct lags in_isr;
@@ -166,19 +135,16 @@ int kafka_report_catch_up(struct kafka *k)
         if (!n)
                 return kafka_reject_unknown(k);
         t = find_tracked(k, n->id);
-        if (!offsets || !awaited || !t)
+        if (!t)
                 return -ENOMEM;
-        memset(offsets, -1, 3 * count * sizeof(*offsets));
         /* Without the list, replicas that are being added count too. */
         if (v->controller_available)
                 (void)!kafka_load_reassignments(k);
-        s.end = offsets;
-        s.start = offsets + count;
-        s.leader_end = offsets + 2 * count;
         r = kafka_find_lag(k, n->id, &in_isr);
+        if (r == 0)
+                r = followers_copying(v, n->id, &in_isr, &k->arena, &s.awaited);
         if (r < 0)
                 return r;
-        s.awaited.n = list_awaited(v, n->id, &in_isr, awaited);
         f = catch_up_note(&t->series,
                           v->controller_available && n->registered ? measure(&s, t) : CATCH_UP_UNKNOWN,
                           clock_mono_ms());

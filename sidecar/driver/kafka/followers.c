@@ -4,10 +4,9 @@
 #include "driver/kafka/kafka.h"
 #include "driver/kafka/lag.h"
 
-static int measure(struct kafka *k, struct lags *lags)
+static struct lag_source list_brokers(struct kafka *k, struct lag_broker brokers[KAFKA_NODES_MAX])
 {
         const struct kafka_view *v = &k->round->view;
-        struct lag_broker brokers[KAFKA_NODES_MAX];
         struct lag_source from = {.pool = k->pool, .timeout_ms = k->timeout_ms, .brokers = brokers};
 
         for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++) {
@@ -16,6 +15,22 @@ static int measure(struct kafka *k, struct lags *lags)
                 if (node_responds(n))
                         brokers[from.n_brokers++] = (struct lag_broker){at.host, n->id, at.port};
         }
+        return from;
+}
+
+int kafka_read_offsets(struct kafka *k, enum lag_reading what, struct lags *lags)
+{
+        struct lag_broker brokers[KAFKA_NODES_MAX];
+        const struct lag_source from = list_brokers(k, brokers);
+
+        return lag_read(&from, what, lags);
+}
+
+static int measure(struct kafka *k, struct lags *lags)
+{
+        struct lag_broker brokers[KAFKA_NODES_MAX];
+        const struct lag_source from = list_brokers(k, brokers);
+
         return lag_measure(&from, lags);
 }
 

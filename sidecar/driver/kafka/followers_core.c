@@ -18,7 +18,11 @@ static void add(struct lags *lags, const struct kafka_view *v, const struct kafk
                                               .partition = p->m->partition_index,
                                               .leader = p->m->leader_id,
                                               .follower = follower,
-                                              .index = (int32_t)(p - v->partitions)};
+                                              .index = (int32_t)(p - v->partitions),
+                                              .leader_end = LAG_UNKNOWN,
+                                              .later_end = LAG_UNKNOWN,
+                                              .follower_start = LAG_UNKNOWN,
+                                              .follower_end = LAG_UNKNOWN};
 }
 
 static int compare_index(const void *index, const void *lag)
@@ -26,11 +30,13 @@ static int compare_index(const void *index, const void *lag)
         return compare_int32(index, &((const struct lag *)lag)->index);
 }
 
-bool followers_include(const struct kafka_view *v, const struct lags *lags, const struct kafka_partition *p)
+const struct lag *followers_find(const struct kafka_view *v, const struct lags *lags,
+                                 const struct kafka_partition *p)
 {
         int32_t index = (int32_t)(p - v->partitions);
 
-        return lags->n > 0 && bsearch(&index, lags->items, lags->n, sizeof(*lags->items), compare_index);
+        return lags->n > 0 ? bsearch(&index, lags->items, lags->n, sizeof(*lags->items), compare_index)
+                           : NULL;
 }
 
 int followers_to_elect(const struct kafka_view *v, const struct order_batch *b, struct arena *arena,
@@ -49,26 +55,29 @@ void followers_defer(const struct kafka_view *v, const struct lags *behind, bool
         int32_t n_elections = 0, n_orders = 0;
 
         for (int32_t i = 0; i < b->n_elections; i++)
-                if (!followers_include(v, behind, b->elections[i].partition))
+                if (!followers_find(v, behind, b->elections[i].partition))
                         b->elections[n_elections++] = b->elections[i];
         for (const struct replica_order *o = b->orders; o < b->orders + b->n_orders; o++)
                 if (!with_orders ||
-                    !followers_include(v, behind, view_partition(v, wire_str(o->topic), o->partition)))
+                    !followers_find(v, behind, view_partition(v, wire_str(o->topic), o->partition)))
                         b->orders[n_orders++] = *o;
         b->n_elections = n_elections;
         b->n_orders = n_orders;
 }
 
-static bool is_compared(const struct kafka_view *v, const struct kafka_partition *p)
+/* Only a restart gives that leader the gate's new credentials, so waiting for its log ends would keep every
+ * broker from getting them. */
+static bool leader_rejects_login(const struct kafka_view *v, const struct kafka_partition *p)
 {
         const struct kafka_node *leader = view_node(v, p->m->leader_id);
 
-        /* Only a restart gives that leader the gate's new credentials, so waiting for its log ends would keep
-         * every broker from getting them. */
-        if (!leader || leader->contact == CONTACT_REJECTS_LOGIN)
-                return false;
+        return leader && leader->contact == CONTACT_REJECTS_LOGIN;
+}
+
+static bool is_compared(const struct kafka_view *v, const struct kafka_partition *p)
+{
         /* The slot's records are all written with acks=all. */
-        return p != view_slot_partition(v);
+        return view_node(v, p->m->leader_id) && !leader_rejects_login(v, p) && p != view_slot_partition(v);
 }
 
 int followers_on(const struct kafka_view *v, int32_t broker, struct arena *arena, struct lags *ret)
@@ -80,6 +89,26 @@ int followers_on(const struct kafka_view *v, int32_t broker, struct arena *arena
                 if (partition_is_on(p, broker) && partition_has_in_sync(p, broker) &&
                     p->m->leader_id != broker && is_compared(v, p))
                         add(ret, v, p, broker);
+        return r;
+}
+
+int followers_copying(const struct kafka_view *v, int32_t broker, const struct lags *in_isr,
+                      struct arena *arena, struct lags *ret)
+{
+        const struct kafka_tally tally = view_tally(v, broker);
+        /* Replicas that a reassignment is adding come last, because a restarted broker is back without them.
+         */
+        bool only_adds = in_isr->n == 0 && tally.behind == 0;
+        int r = reserve(arena, (size_t)tally.replicas, ret);
+
+        for (const struct kafka_partition *p = v->partitions; r == 0 && p < v->partitions + v->n_partitions;
+             p++) {
+                bool copies = only_adds ? partition_is_adding(p, broker)
+                                        : partition_is_behind(p, broker) || followers_find(v, in_isr, p);
+
+                if (copies && !partition_is_lost(v, p, broker))
+                        add(ret, v, p, broker);
+        }
         return r;
 }
 
@@ -129,7 +158,7 @@ static void add_successors(struct shortfall *sum, const struct lag *lags, int32_
                 if (lag_records(l) == LAG_UNKNOWN)
                         sum->records = LAG_UNKNOWN;
                 most = MAX(most, lag_records(l));
-                sum->may_be_more |= l->is_growing;
+                sum->may_be_more |= lag_is_growing(l);
         }
         if (sum->records == LAG_UNKNOWN || __builtin_add_overflow(sum->records, most, &sum->records))
                 sum->records = LAG_UNKNOWN;
@@ -147,6 +176,8 @@ struct shortfall followers_judge(const struct kafka_view *v, int32_t broker, con
                 if (is_silent_leader(v, p, broker))
                         sum.records = LAG_UNKNOWN;
                 sum.may_be_more |= has_no_limit;
+                sum.has_unchecked_spare |=
+                        p->m->leader_id != broker && view_affects(v, p, broker) && leader_rejects_login(v, p);
         }
         for (size_t at = 0; at < behind->n;) {
                 const struct lag *first = &behind->items[at];

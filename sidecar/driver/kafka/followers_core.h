@@ -17,8 +17,13 @@ void followers_defer(const struct kafka_view *v, const struct lags *behind, bool
 /* The replicas on @broker that follow in an ISR. It is back when all are caught up. -ENOMEM. */
 int followers_on(const struct kafka_view *v, int32_t broker, struct arena *arena, struct lags *ret)
         must_check;
-/* Whether @lags has a follower of @p. */
-bool followers_include(const struct kafka_view *v, const struct lags *lags, const struct kafka_partition *p);
+/* The replicas that @broker still copies, for a forecast. @in_isr: those of followers_on() that are behind.
+ * -ENOMEM. */
+int followers_copying(const struct kafka_view *v, int32_t broker, const struct lags *in_isr,
+                      struct arena *arena, struct lags *ret) must_check;
+/* A follower of @p in @lags, or NULL. */
+const struct lag *followers_find(const struct kafka_view *v, const struct lags *lags,
+                                 const struct kafka_partition *p);
 
 /* The replicas that the stop of @broker and of the view's group relies on. -ENOMEM. */
 int followers_of_stop(const struct kafka_view *v, int32_t broker, struct arena *arena, struct lags *ret)
@@ -30,5 +35,6 @@ struct shortfall {
         const struct lag *spare;     /* the first that a partition needs in order to stay writable; or NULL */
         int64_t records;             /* that elections may drop, or LAG_UNKNOWN */
         bool may_be_more;            /* writes continue, or Kafka may hold an unclean election */
+        bool has_unchecked_spare;    /* another leader rejects the login, so only its ISR is known */
 };
 struct shortfall followers_judge(const struct kafka_view *v, int32_t broker, const struct lags *behind);

@@ -175,27 +175,8 @@ int kafka_compare_logs(struct kafka *k) must_check;
 int kafka_defer_elections(struct kafka *k, struct order_batch *b, bool with_orders) must_check;
 /* The replicas on @broker that are in the ISR, but not caught up. */
 int kafka_find_lag(struct kafka *k, int32_t broker, struct lags *ret) must_check;
-
-/* --- offsets.c --- */
-
-struct offsets_query {
-        const struct kafka_view *view;
-        const int32_t *indexes; /* into its partitions, ascending */
-        int32_t n;
-};
-
-enum offsets_kind {
-        OFFSETS_LOG_START,
-        OFFSETS_LOG_END,
-        OFFSETS_LEADER_END, /* only of the partitions that the broker leads */
-};
-
-/* The position of @p, which may be NULL, in `indexes`; or -1. */
-ptrdiff_t offsets_query_find(const struct offsets_query *q, const struct kafka_partition *p);
-/* Asks @to about its replicas. @ret is parallel to `indexes`, and keeps its value for all other partitions
- * and for those with an error. */
-int kafka_list_offsets(struct kafka *k, const struct offsets_query *q, const struct kafka_node *to,
-                       enum offsets_kind kind, int64_t *ret) must_check;
+/* lag_read() at the view's brokers that respond. */
+int kafka_read_offsets(struct kafka *k, enum lag_reading what, struct lags *lags) must_check;
 
 /* --- blocking.c: requests that can occupy one of a broker's request threads indefinitely --- */
 

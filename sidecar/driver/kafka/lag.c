@@ -10,16 +10,10 @@
 #include "wire/list_offsets.h"
 
 #define LATEST         (-1)
+#define EARLIEST       (-2)
 #define CONSUMER       (-1)
 #define ANY_REPLICA    (-2) /* a follower responds too, and the latest offset is the log's end */
 #define FIRST_PAUSE_MS 10
-
-enum reading {
-        LEADER_END,
-        FOLLOWER_END,
-        HIGH_WATERMARK, /* every member of the ISR has reached it, even one that cannot be queried */
-        LATER_END,
-};
 
 struct query {
         struct lag_broker *to;
@@ -27,16 +21,21 @@ struct query {
         struct list_offsets_response response;
 };
 
-static bool concerns(const struct lag *l, enum reading what, int32_t broker)
+static bool concerns(const struct lag *l, enum lag_reading what, int32_t broker)
 {
-        if ((what == FOLLOWER_END ? l->follower : l->leader) != broker)
-                return false;
-        if (what == LEADER_END)
-                return true;
-        return l->leader_end > 0 && (what != HIGH_WATERMARK || l->follower_end < 0);
+        switch (what) {
+        case LAG_LEADER_END:
+                return l->leader == broker;
+        case LAG_LATER_END:
+                return l->leader == broker && l->leader_end > 0 && l->follower_end != l->leader_end;
+        case LAG_HIGH_WATERMARK:
+                return l->leader == broker && l->leader_end > 0 && l->follower_end < 0;
+        default:
+                return l->follower == broker && l->leader_end != 0;
+        }
 }
 
-static int build_request(const struct lags *lags, enum reading what, struct arena *arena, struct query *q)
+static int build_request(const struct lags *lags, enum lag_reading what, struct arena *arena, struct query *q)
 {
         struct list_offsets_request_partition *partitions;
         struct list_offsets_request_topic *topics;
@@ -50,7 +49,7 @@ static int build_request(const struct lags *lags, enum reading what, struct aren
         if (!partitions || !topics)
                 return -ENOMEM;
         q->request = (struct list_offsets_request){
-                .replica_id = what == HIGH_WATERMARK ? CONSUMER : ANY_REPLICA, .topics.items = topics};
+                .replica_id = what == LAG_HIGH_WATERMARK ? CONSUMER : ANY_REPLICA, .topics.items = topics};
         for (const struct lag *l = lags->items; l < lags->items + lags->n; l++) {
                 if (!concerns(l, what, q->to->id))
                         continue;
@@ -61,7 +60,8 @@ static int build_request(const struct lags *lags, enum reading what, struct aren
                         continue;
                 last = l;
                 topics[q->request.topics.n - 1].partitions.n++;
-                *partitions++ = (struct list_offsets_request_partition){l->partition, -1, LATEST, 1};
+                *partitions++ = (struct list_offsets_request_partition){
+                        l->partition, -1, what == LAG_FOLLOWER_START ? EARLIEST : LATEST, 1};
         }
         return 0;
 }
@@ -90,7 +90,7 @@ static int64_t find_offset(const struct list_offsets_response *sorted, const str
         return p && p->error_code == KAFKA_NONE ? p->offset : LAG_UNKNOWN;
 }
 
-static void read_response(struct query *q, enum reading what, struct lags *lags)
+static void read_response(struct query *q, enum lag_reading what, struct lags *lags)
 {
         struct list_offsets_response_topic *topics = q->response.topics.items;
 
@@ -102,17 +102,18 @@ static void read_response(struct query *q, enum reading what, struct lags *lags)
         for (struct lag *l = lags->items; l < lags->items + lags->n; l++) {
                 if (!concerns(l, what, q->to->id))
                         continue;
-                if (what == LEADER_END)
+                if (what == LAG_LEADER_END)
                         l->leader_end = find_offset(&q->response, l);
-                else if (what == LATER_END)
-                        l->is_growing = find_offset(&q->response, l) != l->leader_end;
+                else if (what == LAG_LATER_END)
+                        l->later_end = find_offset(&q->response, l);
+                else if (what == LAG_FOLLOWER_START)
+                        l->follower_start = find_offset(&q->response, l);
                 else
                         l->follower_end = find_offset(&q->response, l);
         }
 }
 
-/* Queries all brokers concurrently. */
-static int read_offsets(const struct lag_source *from, enum reading what, struct lags *lags)
+int lag_read(const struct lag_source *from, enum lag_reading what, struct lags *lags)
 {
         cleanup_with(arena_done) struct arena arena = {0};
         struct kpool_call *calls = arena_alloc(&arena, from->n_brokers + 1, sizeof(*calls));
@@ -154,12 +155,19 @@ static int drop_caught_up(const struct lag_source *from, struct lags *lags)
         size_t kept = 0;
         int r;
 
-        /* A log that has never had a record needs no request. */
-        for (size_t i = 0; i < lags->n; i++)
+        for (size_t i = 0; i < lags->n; i++) {
+                /* A log that has never had a record needs no request. */
                 lags->items[i].follower_end = lags->items[i].leader_end == 0 ? 0 : LAG_UNKNOWN;
-        r = read_offsets(from, FOLLOWER_END, lags);
+                lags->items[i].later_end = LAG_UNKNOWN;
+        }
+        r = lag_read(from, LAG_FOLLOWER_END, lags);
         if (r == 0)
-                r = read_offsets(from, HIGH_WATERMARK, lags);
+                r = lag_read(from, LAG_LATER_END, lags);
+        for (size_t i = 0; i < lags->n; i++)
+                if (lag_may_diverge(&lags->items[i]))
+                        lags->items[i].follower_end = LAG_UNKNOWN;
+        if (r == 0)
+                r = lag_read(from, LAG_HIGH_WATERMARK, lags);
         for (size_t i = 0; i < lags->n; i++)
                 if (!lag_is_caught_up(&lags->items[i]))
                         lags->items[kept++] = lags->items[i];
@@ -172,11 +180,9 @@ int lag_measure(const struct lag_source *from, struct lags *lags)
         int64_t until_ms;
         int r;
 
-        for (size_t i = 0; i < lags->n; i++) {
+        for (size_t i = 0; i < lags->n; i++)
                 lags->items[i].leader_end = LAG_UNKNOWN;
-                lags->items[i].is_growing = true; /* until the leader reports otherwise */
-        }
-        r = read_offsets(from, LEADER_END, lags);
+        r = lag_read(from, LAG_LEADER_END, lags);
         until_ms = clock_mono_ms() + LAG_PATIENCE_MS;
         if (r == 0)
                 r = drop_caught_up(from, lags);
@@ -184,7 +190,7 @@ int lag_measure(const struct lag_source *from, struct lags *lags)
                 int64_t left_ms = until_ms - clock_mono_ms();
 
                 if (left_ms <= 0)
-                        return read_offsets(from, LATER_END, lags);
+                        break;
                 r = kpool_pause(from->pool, MIN(pause_ms, left_ms));
                 if (r == 0)
                         r = drop_caught_up(from, lags);

@@ -18,6 +18,10 @@ struct lag_source {
         size_t n_brokers;
 };
 
+/* Reads one offset of each entry, from all brokers concurrently. It keeps its value if the request fails, and
+ * a follower is not queried if `leader_end` is 0. -ENOMEM, -ECANCELED. */
+int lag_read(const struct lag_source *from, enum lag_reading what, struct lags *lags) must_check;
+
 /* Removes the followers that are caught up from @lags, and keeps the order of the others. A request that
  * fails leaves its offsets unknown, so its followers remain. -ENOMEM, -ECANCELED. */
 int lag_measure(const struct lag_source *from, struct lags *lags) must_check;

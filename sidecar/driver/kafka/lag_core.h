@@ -22,11 +22,19 @@
 struct lag {
         const char *topic;
         int32_t partition, leader;
-        int32_t follower; /* a member of the ISR, or LAG_OUTSIDER */
+        int32_t follower; /* for lag_measure(): a member of the ISR, or LAG_OUTSIDER */
         int32_t index;    /* the caller's */
-        /* What lag_measure() has read. The offsets may be LAG_UNKNOWN. */
-        int64_t leader_end, follower_end;
-        bool is_growing; /* the follower is behind, and the leader has appended more records since */
+        /* What has been read. Each offset may be LAG_UNKNOWN. */
+        int64_t leader_end, later_end, follower_start, follower_end;
+};
+
+enum lag_reading {
+        LAG_LEADER_END,
+        LAG_FOLLOWER_START,
+        LAG_FOLLOWER_END,
+        LAG_LATER_END,      /* the leader's again, unless the follower has exactly its first one */
+        LAG_HIGH_WATERMARK, /* in place of an unknown `follower_end`: every member of the ISR has reached it
+                             */
 };
 
 /* The entries of a topic are adjacent, and so are those of a partition. */
@@ -46,4 +54,17 @@ static inline int64_t lag_records(const struct lag *l)
 static inline bool lag_is_caught_up(const struct lag *l)
 {
         return lag_records(l) == 0;
+}
+
+/* For a follower that is behind: whether the leader may have appended more records since. */
+static inline bool lag_is_growing(const struct lag *l)
+{
+        return l->later_end == LAG_UNKNOWN || l->later_end != l->leader_end;
+}
+
+/* A log that is longer than the leader's has other records, like that of a former leader that has yet to
+ * truncate. Its end then says nothing about what it has copied. */
+static inline bool lag_may_diverge(const struct lag *l)
+{
+        return l->follower_end > l->leader_end && l->follower_end > l->later_end;
 }

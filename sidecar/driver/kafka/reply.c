@@ -126,7 +126,7 @@ static void describe_lag(const struct step *s, enum stop_cause cause, struct rea
                               " records, which a leader election would drop (broker %" PRId32 ", %s-%" PRId32
                               "): %s, restart a stuck follower, or %s",
                               MAX(lack.records, lag_records(l)), l->follower, l->topic, l->partition,
-                              l->is_growing ? "slow the producers down" : "wait", force_advice(s));
+                              lag_is_growing(l) ? "slow the producers down" : "wait", force_advice(s));
 }
 
 static void describe_quorum(const struct step *s, struct reason *ret)

@@ -507,7 +507,7 @@ static int produce(struct kafka *k, struct wire_bytes value, struct produce_resp
                 return malformed(k);
         *ret = *res.responses.items->partition_responses.items;
         if (is_permanent(ret->error_code))
-                return kafka_fail(k, -EACCES,
+                return kafka_fail(k, -EPERM,
                                   "Kafka rejects records for topic %s with %s: give it "
                                   "max.message.bytes=4194304, " REQUIRED_SETTINGS,
                                   k->topic, kafka_error_name(ret->error_code));

@@ -156,6 +156,8 @@ static void finish(struct kafka *k, enum step_action action, int error)
         if (error < 0) {
                 outcome = error == -EACCES || error == -EPERM ? STEP_DENIED : STEP_FAILED;
                 round->failures[action] = (struct kafka_failure){error, k->reply->why};
+                round->step.slot_is_forbidden |=
+                        error == -EACCES && (action == STEP_READ || step_is_write(action));
                 if (consequence_of(k, action, outcome))
                         kafka_warn(k, consequence_of(k, action, outcome));
         }

@@ -205,6 +205,7 @@ struct step {
         enum view_need view_age; /* the strictest need that the view satisfies */
         int64_t slot_end;
         bool slot_is_damaged;    /* no retry can read it */
+        bool slot_is_forbidden;  /* this client may not read or write it, but others may */
         bool slot_lacks_replica; /* one is offline, and another broker may be able to replace it */
         struct kafka_tally own;  /* by the node itself */
         /* Only for a stall: a partition whose ISR has only this node also has an eligible leader replica. */

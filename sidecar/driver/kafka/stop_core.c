@@ -220,16 +220,18 @@ static int go_without_slot(struct step *s)
 
 static int reply_shutdown(struct step *s, enum stop_gap gap)
 {
-        bool has_leaders;
+        bool may_lead;
 
         if (ask_of(s)->before_stop && s->did[STEP_READ] == STEP_OK && !s->did[STEP_VIEW])
                 return STEP_VIEW;
         s->remaining = view_tally(s->view, s->broker).leaders;
-        has_leaders = ask_of(s)->before_stop && s->remaining > 0;
-        if (has_leaders && !s->did[STEP_COMPARE])
+        if (ask_of(s)->before_stop && s->remaining > 0 && !s->did[STEP_COMPARE])
                 return STEP_COMPARE;
-        /* SIGTERM moves leaders in a shutdown too. The followers are stopping, so no wait would help. */
-        if (has_leaders && gap_of_records(s) != GAP_NONE)
+        /* Without a view, the count of 0 says nothing about a registered broker. */
+        may_lead = s->remaining > 0 || (s->did[STEP_VIEW] != STEP_OK && node_of(s) && node_of(s)->registered);
+        /* SIGTERM moves leaders in a shutdown too. The followers may be stopping, so the stop does not wait.
+         */
+        if (ask_of(s)->before_stop && may_lead && gap_of_records(s) != GAP_NONE)
                 gap = GAP_RECORDS_AT_RISK;
         return step_reply(s, (struct step_reply){.kind = REPLY_STATE,
                                                  .state = STATE_CLUSTER_STOP,
@@ -449,6 +451,9 @@ static int give_verdict(struct step *s, enum step_state verdict)
         if (r != GO_ON)
                 return r;
         ruling.gap = MAX(ruling.gap, gap_of_records(s));
+        /* A spare that is only known to be in the ISR may be stuck. */
+        if (step_shortfall(s).has_unchecked_spare)
+                ruling.gap = MAX(ruling.gap, (enum stop_gap)GAP_UNCHECKED);
         if (h->ready_ms == 0)
                 h->ready_ms = SLOT_NOW;
         h->remaining = s->remaining;

@@ -46,13 +46,15 @@ static struct exit_observation observe_cure(const struct step *s, const struct s
         };
 }
 
-/* Whether the slot is missing by Kafka's word. If only this client cannot reach it, others still use it. */
-static bool kafka_confirms_no_slot(const struct kafka_view *v)
+/* Whether the slot is missing by Kafka's word. If only this client cannot reach it or lacks a right, others
+ * still use it. */
+static bool kafka_confirms_no_slot(const struct step *s)
 {
+        const struct kafka_view *v = s->view;
         const struct kafka_partition *p = view_slot_partition(v);
         const struct kafka_node *leader = p ? view_node(v, p->m->leader_id) : NULL;
 
-        return !leader || node_shows_life(leader);
+        return !s->slot_is_forbidden && (!leader || node_shows_life(leader));
 }
 
 /* Keeps the record that the slot would keep of the other nodes' stops. */
@@ -78,7 +80,7 @@ static void follow_slotless(struct step *s, bool lacks_slot)
                 return;
         exit_note(&w->watch,
                   &(struct exit_observation){.exit = EXIT_SLOTLESS_TURN,
-                                             .has_witness = kafka_confirms_no_slot(s->view),
+                                             .has_witness = kafka_confirms_no_slot(s),
                                              .follows_absentee = absence.down + absence.behind > 0},
                   s->now_ms);
         /* Another node may have begun to wait a little earlier. */

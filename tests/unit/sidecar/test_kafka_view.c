@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "driver/kafka/followers_core.h"
 #include "driver/kafka/view_core.h"
 #include "wire/error.h"
 
@@ -114,6 +115,17 @@ static void a_broker_that_denies_only_the_login_is_alive(void **state)
         given(1, "123", "12", 2);
         view_node(&view, 3)->contact = CONTACT_REJECTS_LOGIN;
         assert_int_equal(waited_for(-1), 1);
+}
+
+static void a_leader_that_denies_the_login_leaves_its_spare_unchecked(void **state)
+{
+        (void)state;
+        for (int32_t leader = 1; leader <= 3; leader++) {
+                given(leader, "123", "123", 2);
+                view_node(&view, 3)->contact = CONTACT_REJECTS_LOGIN;
+                assert_int_equal(followers_judge(&view, 1, &(struct lags){0}).has_unchecked_spare,
+                                 leader == 3);
+        }
 }
 
 static void a_stop_needs_min_isr_among_responding_peers(void **state)
@@ -304,6 +316,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_broker_that_metadata_omits_is_offline_only_if_its_partitions_agree),
                 cmocka_unit_test(a_broker_that_denies_only_the_login_is_alive),
+                cmocka_unit_test(a_leader_that_denies_the_login_leaves_its_spare_unchecked),
                 cmocka_unit_test(an_observer_is_neither_behind_nor_worth_waiting_for),
                 cmocka_unit_test(a_promoted_observer_hides_no_replica_that_is_behind),
                 cmocka_unit_test(a_placement_that_is_not_applied_yet_makes_no_observer),
