@@ -46,6 +46,8 @@ def run_case(case, rig_class, shared, args):
     h = crossing.history
     findings = judge.judge(h) + errors
     lines = [f"{'FAILED' if findings else 'ok'} in {time.monotonic() - began:.0f} s: {case}"]
+    if lost := h.lost():
+        lines[0] += f" lost={len(lost)} unprotected={sum(not stop.is_protected for stop in h.stops)}"
     if findings or args.keep:
         (directory / "stops.json").write_text(json.dumps([dataclasses.asdict(stop) for stop in h.stops], indent=1))
         (directory / "views.log").write_text("".join(f"{view}\n" for view in h.views))
@@ -88,6 +90,7 @@ def parse_args(lists):
     args.cases += (pairs(args.seed, *chosen) if args.pairs else []) + further(args.seed, args.triples, *chosen)
     if not args.cases:
         p.error("name a case, or use --pairs or --triples")
+    args.cases.sort(key=lambda case: case.brokers)  # a rig may keep its cluster for the next run of the same size
     return args
 
 

@@ -38,6 +38,11 @@ class Case(NamedTuple):
     def __str__(self):
         return ":".join(map(str, self))
 
+    @property
+    def brokers(self):
+        """Replicas that move need a spare broker."""
+        return 4 if self.operation == "decommission" or self.state == "reassigning" else 3
+
 
 def pairs(seed, operations=OPERATIONS, states=STATES, events=EVENTS):
     """The fewest cases in which every value meets every value of the other two lists."""
@@ -120,10 +125,13 @@ class Crossing:
 
     # --- states ---
 
-    def slow_down(self):
+    def impair(self, links):
         self.history.slowdowns.append(Span(None, now()))
         self.slowdowns.callback(end, self.history.slowdowns, None)
-        self.slowdowns.enter_context(self.rig.slow_links(LINK_BYTES_PER_S))
+        self.slowdowns.enter_context(links)
+
+    def slow_down(self):
+        self.impair(self.rig.slow_links(LINK_BYTES_PER_S))
 
     def state_healthy(self):
         pass
@@ -131,6 +139,19 @@ class Crossing:
     def state_behind(self):
         self.slow_down()
         self.clients.burst(BACKLOG_KB)
+
+    def state_stuck(self):
+        """A follower copies nothing from one leader, until that has removed it from the ISR."""
+        leader = self.choose("stuck at", (self.this, self.third))
+
+        def is_noticed():
+            return all(p.leader != leader.id or self.other.id not in p.isr
+                       for p in self.history.views[-1].partitions.values())
+
+        self.impair(self.rig.block_link(self.other, leader))
+        self.slowdowns.callback(self.console.watch, DWELL_S)
+        self.slowdowns.callback(self.console.watch, self.history.patience_s, is_noticed)
+        self.clients.burst(BACKLOG_KB // 7)
 
     def state_dead(self):
         self.console.crash(self.third)
@@ -221,6 +242,8 @@ class Crossing:
     def operation_shutdown(self):
         """The last broker starts only with the repairs."""
         self.history.shutdowns.append(Span(None, now()))
+        # Kafka's last broker rightly reports the writes that it could not commit, which would pass for a false alarm.
+        self.clients.is_paused = self.history.is_healthy and not self.rig.has_handover
         self.console.run(self.this, "drain", "--cluster-shutdown")
         self.console.has_declared_shutdown = True
         self.console.stop(self.this)
@@ -228,6 +251,7 @@ class Crossing:
         order = list(dict.fromkeys((self.this, self.other, self.third, *self.brokers)))
         for broker in order[1:]:
             self.console.stop(broker)
+        self.clients.is_paused = False
         for broker in self.choose("starts", list(itertools.permutations(order)))[:-1]:
             self.console.start(broker)
 
@@ -314,7 +338,8 @@ class Crossing:
                 finally:
                     unit.release()
         for spans, broker, command in list(self.undo):
-            if not any(s.broker == broker.id and s.exited > now() for s in self.history.stops):
+            is_stopping = any(s.broker == broker.id and s.exited > now() for s in self.history.stops)
+            if not is_stopping and self.rig.can_record():
                 self.undo.remove((spans, broker, command))
                 end(spans, broker.id)
                 if broker.running():
@@ -355,15 +380,14 @@ class Crossing:
             next_stop = console.background(console.stop, self.choose("next", running))
             console.watch(DWELL_S, next_stop.done)
             self.conclude(next_stop, "the next stop")
-        self.repair()
+        self.settle("everything is undone", lambda: self.repair() or not self.undo)
         self.wait_whole()
 
     def run(self):
         """Fills the history. Raises ClusterError if the run cannot reach its end."""
         with contextlib.ExitStack() as stack:
             stack.callback(self.rig.close)
-            needs_spare = self.case.operation == "decommission" or self.case.state == "reassigning"
-            self.brokers = self.rig.up(3 + needs_spare)
+            self.brokers = self.rig.up(self.case.brokers)
             stack.callback(self.record_unplanned_expiries)
             self.console = Console(self.rig, self.brokers, self.history, self.dir)
             stack.callback(self.console.close)

@@ -72,6 +72,10 @@ class Rig:
         """As its unit does. Returns when the broker serves."""
         broker.start()
 
+    def can_record(self):
+        """Whether the store of drains and demotions works. An undo rightly fails without it."""
+        return True
+
     def slow_links(self, bytes_per_second):
         return network.slowing(self.cluster.brokers, bytes_per_second)
 

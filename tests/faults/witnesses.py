@@ -36,8 +36,11 @@ class Witnesses:
         self.history, self.brokers, self.topics = history, brokers, topics
         self.partitions = {(topic, p) for topic, (n, _) in topics.items() for p in range(n)}
         self.numbers, self.stopping, self.threads = itertools.count(), threading.Event(), []
+        self.is_paused = False  # nothing is written meanwhile
 
     def offer(self, link, broker, acks, size=DIGITS):
+        if self.is_paused:
+            return
         number = next(self.numbers)
         batch = numbered_batch(number, size)
         topics = [(topic, [(p, batch) for p in range(n)]) for topic, (n, _) in self.topics.items()]

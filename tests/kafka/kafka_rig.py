@@ -20,7 +20,7 @@ IS_KRAFT, IS_BARE = VERSION == "4.4", "STEPDOWN_BARE" in os.environ
 CONTROLLER_ID = 11
 # The KRaft controller takes ZooKeeper's place, and does not fail. Only stops have an equivalent without Stepdown.
 LISTS = (("stop", "restart", "shutdown") if IS_BARE else OPERATIONS,
-         tuple(state for state in STATES if not (IS_BARE and state == "drained")),
+         tuple(state for state in (*STATES, "stuck") if not (IS_BARE and state == "drained")),
          tuple(event for event in EVENTS if event != "expire-all" and not (IS_KRAFT and event.endswith("controller"))
                and not (IS_BARE and event.startswith("restart"))))
 
@@ -148,8 +148,19 @@ class KafkaRig:
         broker.start_unit()
         broker.wait_running(300)
 
+    def can_record(self):
+        running = {node.id: node for node in self.cluster.servers if node.running()}
+        with contextlib.suppress(OSError, EOFError, KeyError):
+            slots = [metadata(node)[SLOT_TOPIC, 0] for node in running.values()]
+            return all(p["leader"] in running and len(running.keys() & p["isr"]) >= 2 for p in slots)
+        return False
+
     def slow_links(self, bytes_per_second):
         return network.slowing(self.cluster.servers, bytes_per_second)
+
+    def block_link(self, follower, leader):
+        """Only the state `stuck` needs it."""
+        return network.blocking([(follower, leader)])
 
     def wait_listing(self, what, brokers, condition):
         def agreed():
