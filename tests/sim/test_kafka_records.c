@@ -138,6 +138,23 @@ static void a_stop_in_a_cluster_shutdown_reports_the_records(void **state)
         assert_reply(stop(1), STATE_CLUSTER_STOP, GAP_NONE);
 }
 
+static void a_start_that_is_not_recorded_ends_the_shutdown_for_its_own_node(void **state)
+{
+        (void)state;
+        kafka.now.nodes[2].lacks = 0;
+        clients[1].ask.cluster_stop = clients[1].ask.force = true;
+        assert_reply(stop(1), STATE_CLUSTER_STOP, GAP_NONE);
+        kafka.now_ms += 10000;
+        kafka.slot_unusable = true;
+        clients[2].request = (struct driver_request){.op = DRIVER_RESTARTED, .broker = 2};
+        (void)fake_serve(&kafka, &clients[2]);
+        kafka.slot_unusable = false;
+        assert_reply(stop(3), STATE_CLUSTER_STOP, GAP_NONE);
+        assert_reply(stop(2), STATE_CLEARED, GAP_NONE);
+        clients[2].ask.cluster_stop = clients[2].ask.force = true;
+        assert_reply(stop(2), STATE_CLUSTER_STOP, GAP_NONE);
+}
+
 static void unknown_log_ends_are_not_taken_for_copied_records(void **state)
 {
         (void)state;
@@ -196,6 +213,7 @@ int main(void)
                 TEST(a_demotion_neither_elects_nor_prefers_a_replica_that_is_behind),
                 TEST(a_forced_or_hurried_stop_counts_the_records_and_elects_no_replica),
                 TEST(a_stop_in_a_cluster_shutdown_reports_the_records),
+                TEST(a_start_that_is_not_recorded_ends_the_shutdown_for_its_own_node),
                 TEST(unknown_log_ends_are_not_taken_for_copied_records),
                 TEST(the_last_in_sync_replica_breaks_a_cycle_only_if_kafka_awaits_its_disk),
                 TEST(a_silent_leader_stops_with_its_records_at_risk),

@@ -40,6 +40,7 @@ void step_note_shutdown(struct step *s)
         struct known_shutdown *known = &s->client->shutdown;
         int64_t began_ms = known->began_ms;
         int64_t record_ms = s->slot->cluster_stop_ms, time_ms = step_cluster_time(s);
+        bool has_ended;
 
         /* The last brokers to stop can no longer read the topic, so they keep what they have seen. */
         if (!step_knows_slot(s))
@@ -50,7 +51,9 @@ void step_note_shutdown(struct step *s)
         /* The slot cannot call off a declaration that it has never had. */
         if (known->source == DECLARED_LOCAL && (record_ms == 0 || s->now_ms - began_ms >= WAIT_OVERRIDE_MS))
                 return;
-        known->source = record_ms != 0 ? DECLARED_RECORDED : DECLARED_NONE;
+        /* A start ends the shutdown, but the first brokers to start cannot record that yet. */
+        has_ended = s->client->node_started_ms != 0 && began_ms < s->client->node_started_ms;
+        known->source = record_ms != 0 && !has_ended ? DECLARED_RECORDED : DECLARED_NONE;
         known->began_ms = began_ms;
         known->record_ms = record_ms;
 }
@@ -585,6 +588,7 @@ static int restarted(struct step *s)
         if (s->request->of_drain && step_knows_slot(s) &&
             (!h || strcmp(h->id, s->request->ask->drain_id) != 0))
                 return done(s, false);
+        s->client->node_started_ms = s->now_ms;
         changed = end_overrides(s);
         r = step_require(s, STEP_READ);
         if (r != GO_ON)

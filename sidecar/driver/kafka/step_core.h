@@ -159,6 +159,7 @@ struct step_client {
         int64_t log_offset_ms; /* the slot leader's clock minus the monotonic one */
         int64_t log_offset_until_ms;
         struct known_shutdown shutdown;
+        int64_t node_started_ms;         /* when it last tried to record its node's start; 0: never */
         int64_t repair_after_ms;         /* of the slot's topic */
         int64_t force_waits_until_ms;    /* for the slot; 0 after each successful write */
         char noted_stop[DRAIN_TEXT_MAX]; /* the last drain recorded as a stop without a restart */
