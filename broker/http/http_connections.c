@@ -97,6 +97,8 @@ bool http_may_change(struct exchange *x)
                                : NULL;
         struct http_secrets *secrets = current_secrets(x->server);
 
+        /* A secret manager sends no signal, and the token that it has replaced must stop working. */
+        http_secrets_renew_token(secrets, &x->server->options.files);
         if (http_secrets_allow(secrets,
                                x->authorization ?: http_header(&x->pub, MHD_HTTP_HEADER_AUTHORIZATION),
                                i ? i->tls_session : NULL))

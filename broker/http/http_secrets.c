@@ -305,6 +305,19 @@ static bool certificate_ok(gnutls_x509_trust_list_t trust, gnutls_session_t sess
         return n > 0 && r == 0 && status == 0;
 }
 
+void http_secrets_renew_token(struct http_secrets *s, const struct http_files *files)
+{
+        cleanup_with(freep) char *error = NULL;
+        char *previous = s->token;
+
+        if (!previous || read_token(s, &SOURCE(files, token, "token.file"), &error) < 0) {
+                s->token = previous;
+                return;
+        }
+        explicit_bzero(previous, strlen(previous));
+        free(previous);
+}
+
 bool http_secrets_allow(const struct http_secrets *s, const char *authorization, gnutls_session_t session)
 {
         if (!s->token && !s->clients)

@@ -1,7 +1,7 @@
 /* What a listener proves itself by, and what it asks of clients: certificate, key, CAs of clients, token.
  *
- * One generation of it, read whole from its files or not at all. Immutable afterwards; any thread. GnuTLS
- * inside, as libmicrohttpd's TLS is GnuTLS. Internal to http/. */
+ * One generation of it, read whole from its files or not at all. Any thread, but only the server's
+ * uses the token. GnuTLS inside, as libmicrohttpd's TLS is GnuTLS. Internal to http/. */
 #pragma once
 
 #include <gnutls/abstract.h>
@@ -18,6 +18,9 @@ DEFINE_FREEP(struct http_secrets, http_secrets_free)
 /* For GnuTLS' certificate callback; the pointers live as long as @s. */
 int http_secrets_present(const struct http_secrets *s, gnutls_session_t session, gnutls_pcert_st **ret_chain,
                          unsigned *ret_n, gnutls_privkey_t *ret_key);
+/* Reads the token's file again. If that has no valid token, as while it is written, the previous one stays.
+ */
+void http_secrets_renew_token(struct http_secrets *s, const struct http_files *files);
 /* May this client change something? @authorization: its header, or NULL; @session: NULL without TLS. */
 bool http_secrets_allow(const struct http_secrets *s, const char *authorization, gnutls_session_t session);
 /* Is a bearer token asked for (RFC 6750)? */

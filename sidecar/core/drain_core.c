@@ -266,7 +266,7 @@ static void give_up_without_controller(struct drain *d, int64_t now_ms, struct d
 /* What the deadline ended: a wait for somebody else, who then is the reason, or the drain itself. */
 static enum drain_why why_too_late(const struct drain *d)
 {
-        if (waits(d))
+        if (waits(d) || d->why == DRAIN_WHY_REFUSED)
                 return d->why;
         return wait_withholds_verdict(d) ? wait_why(wait_own_ruling(d).cause) : DRAIN_WHY_DEADLINE;
 }
@@ -604,13 +604,27 @@ static void on_unknown_broker(struct drain *d, enum drain_call call, uint32_t ra
         d->why = DRAIN_WHY_DISAGREE;
 }
 
-/* 400, 401, 403: trying again changes nothing, so the policy speaks at once (L3, L4); `hold` does go on
- * trying, for the operator may mend the token meanwhile. */
+/* A broker has responded, so the budget for a missing controller does not apply. The round ends here, or the
+ * error of a broker that is down would hide the reason for the wait. */
+static void await_credentials(struct drain *d, enum drain_call call, uint32_t random, int64_t now_ms,
+                              struct drain_effects *fx)
+{
+        if (waits(d))
+                set_state(d, DRAIN_REQUESTING);
+        d->contact_ms = now_ms;
+        d->tried = d->n_endpoints;
+        retry_elsewhere(d, call, random, fx);
+        d->why = DRAIN_WHY_REFUSED;
+}
+
+/* 400, 401, 403: for an operator, the policy speaks at once (L3, L4); `hold` does go on trying. */
 static void on_refused(struct drain *d, enum drain_call call, uint32_t random, int64_t now_ms,
                        struct drain_effects *fx)
 {
         if (d->state == DRAIN_UNDOING) {
                 end(d, DRAIN_ABORTED, DRAIN_WHY_UNDO_FAILED, now_ms, fx);
+        } else if (wait_outlasts_rejection(d)) {
+                await_credentials(d, call, random, now_ms, fx);
         } else if (d->params.policy == DRAIN_HOLD || drain_blocks(d)) {
                 retry_elsewhere(d, call, random, fx);
                 d->why = DRAIN_WHY_REFUSED;

@@ -16,7 +16,7 @@
  *                       '--------------------------+-------------------------------'
  *   any of these:  deadline       -> incomplete (proceed, hold at its limit) | undoing (abort)
  *                  no controller  -> no_controller, or incomplete when ZooKeeper is known to be the cause
- *                  400, 401, 403  -> the deadline's policy, at once        (L3: fail fast and loudly)
+ *                  400, 401, 403  -> the deadline's policy, at once; a hook retries a 401 or 403 until then
  *                  410            -> stale     404 -> unknown_broker       (L3, D2: nothing is left to do)
  *                  broker exited  -> broker_gone
  *                  it is of another host -> incomplete, at once
@@ -161,6 +161,7 @@ struct drain_params {             /* durations in milliseconds */
         int64_t force_ms; /* before the limit: then what can be moved is moved, safe or not */
         struct drain_terms terms;
         bool local;        /* a service on the broker's host is stopping it */
+        bool unattended;   /* see struct stop_request */
         bool watched;      /* the exit of its process will be noticed */
         bool overruled;    /* an operator has forced the stop, or declared a cluster shutdown */
         bool stops_anyway; /* no caller can refrain from the stop: it waits, or it goes ahead */

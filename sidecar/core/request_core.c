@@ -51,6 +51,7 @@ void stop_request_merge(struct stop_request *r, const struct stop_request *next)
         r->host = MAX(r->host, next->host);
         r->deadline_ms = next->deadline_ms;
         r->replace |= next->replace;
+        r->unattended |= next->unattended;
         r->force |= next->force;
         r->cluster_stop |= next->cluster_stop;
         /* A drain that an operator has requested moves the leaders, unless it only forces a waiting stop. */
@@ -66,14 +67,15 @@ void stop_request_merge(struct stop_request *r, const struct stop_request *next)
 
 json_t *stop_request_to_json(const struct stop_request *r)
 {
-        return json_pack("{s:s, s:s, s:s, s:s, s:s, s:o, s:I, s:I, s:b, s:b, s:b, s:b, s:b, s:I, s:s, s:o}",
-                         "drain_id", r->drain_id, "reason", r->reason, "requested_by", r->requested_by,
-                         "intent", stop_intent_name(r->intent), "host", host_scope_name(r->host), "terms",
-                         drain_terms_to_json(r->terms), "epoch", (json_int_t)r->epoch, "deadline_ms",
-                         (json_int_t)r->deadline_ms, "replace", r->replace, "force", r->force,
-                         "cluster_shutdown", r->cluster_stop, "before_stop", r->before_stop, "local_stop",
-                         r->local_stop, "main_pid", (json_int_t)r->main_pid, "invocation_id",
-                         r->invocation_id, "proof", proof_to_json(&r->proof));
+        return json_pack(
+                "{s:s, s:s, s:s, s:s, s:s, s:o, s:I, s:I, s:b, s:b, s:b, s:b, s:b, s:I, s:s, s:o, s:b}",
+                "drain_id", r->drain_id, "reason", r->reason, "requested_by", r->requested_by, "intent",
+                stop_intent_name(r->intent), "host", host_scope_name(r->host), "terms",
+                drain_terms_to_json(r->terms), "epoch", (json_int_t)r->epoch, "deadline_ms",
+                (json_int_t)r->deadline_ms, "replace", r->replace, "force", r->force, "cluster_shutdown",
+                r->cluster_stop, "before_stop", r->before_stop, "local_stop", r->local_stop, "main_pid",
+                (json_int_t)r->main_pid, "invocation_id", r->invocation_id, "proof", proof_to_json(&r->proof),
+                "unattended", r->unattended);
 }
 
 const char *stop_request_from_json(const json_t *o, struct stop_request *ret)
@@ -86,6 +88,7 @@ const char *stop_request_from_json(const json_t *o, struct stop_request *ret)
                                  .force = json_get_flag(o, "force"),
                                  .cluster_stop = json_get_flag(o, "cluster_shutdown"),
                                  .before_stop = json_get_flag(o, "before_stop"),
+                                 .unattended = json_get_flag(o, "unattended"),
                                  .main_pid = json_get_int(o, "main_pid", 0)};
         struct host_stop host;
 

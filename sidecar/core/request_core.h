@@ -46,6 +46,7 @@ struct stop_request {
         bool force;              /* skip the safety check; requires a reason */
         bool cluster_stop;       /* the whole cluster is shutting down */
         bool before_stop; /* SIGTERM follows, so a broker that moves its own leaders needs only clearance */
+        bool unattended;  /* no operator could correct rejected credentials and repeat the request */
         bool keeps_disk;  /* it starts again with the same log directories. Each process derives this itself.
                            */
 

@@ -24,6 +24,9 @@ void wait_set_terms(const struct wait_limits *l, enum drain_policy policy, enum 
                 r->deadline_ms = POWEROFF_MS;
                 r->terms.elastic = false;
         }
+        /* A script that restarts the broker, or that states a deadline, acts on the exit status. */
+        r->unattended = r->before_stop &&
+                        (bound != BOUND_NONE || (!has_deadline && r->intent != STOP_INTENT_RESTART));
         /* Waiting past it would end with SIGKILL. */
         if (bound != BOUND_NONE)
                 return;
@@ -86,6 +89,7 @@ void wait_apply_request(const struct stop_request *r, int64_t used_ms, struct dr
 {
         p->terms = r->terms;
         p->local = r->local_stop;
+        p->unattended = r->local_stop || r->unattended;
         p->watched = r->main_pid > 0;
         p->overruled = r->force || r->cluster_stop;
         p->restarts = r->intent == STOP_INTENT_RESTART;
@@ -376,6 +380,17 @@ bool wait_refuses(const struct drain *d, struct ruling ruling)
         return d->params.unsafe == DRAIN_UNSAFE_REFUSE && !drain_blocks(d);
 }
 
+bool wait_outlasts_rejection(const struct drain *d)
+{
+        /* A rejection with a ruling follows a check of the cluster. One of the credentials says nothing about
+         * it. */
+        bool is_unchecked =
+                (d->http_status == 401 || d->http_status == 403) && d->ruling.decision == RULING_NONE;
+
+        /* An operator's way out must work without credentials too. */
+        return is_unchecked && d->params.unattended && !d->params.overruled;
+}
+
 enum drain_why wait_why(enum stop_cause cause)
 {
         if (cause == CAUSE_SINGLE_REPLICA)
@@ -447,6 +462,7 @@ void wait_join(struct drain *d, const struct drain_params *p, bool is_service, i
                 take_times(d, p, now_ms);
         d->params.terms = p->terms;
         d->params.local = p->local;
+        d->params.unattended = p->unattended;
         d->params.watched = p->watched;
         d->params.overruled = p->overruled;
         d->params.single = p->single;

@@ -110,6 +110,8 @@ bool wait_looks_first(const struct drain *d);
 bool wait_withholds_verdict(const struct drain *d);
 /* Whether the drain fails immediately instead of waiting for @ruling. */
 bool wait_refuses(const struct drain *d, struct ruling ruling);
+/* Whether the drain waits for other credentials after its last refusal. */
+bool wait_outlasts_rejection(const struct drain *d);
 /* The member `why` of a drain that waits for @cause. */
 enum drain_why wait_why(enum stop_cause cause);
 

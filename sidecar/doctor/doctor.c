@@ -153,8 +153,9 @@ static void on_loaded_token(const struct controller_result *reply, void *userdat
 /* The hook reads the token's file in a reboot, but other stops go through the sidecar, so both must work. */
 static void test_loaded_token(struct doctor *d)
 {
-        const struct http_identity who = sidecar_config_identity(d->config);
+        struct http_identity who = sidecar_config_identity(d->config);
 
+        who.token_file = NULL;
         if (querier_identify(d->client, &who) < 0)
                 on_loaded_token(&(struct controller_result){.message = "out of memory"}, d);
         else

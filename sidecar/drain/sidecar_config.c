@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "client/command_config.h"
 #include "driver/discovery.h"
+#include "io/token_file.h"
 
 /* Of an answer: 300 partitions with the longest names take 180 KiB. Read as JSON it may need 90 times its
  * size, and the sidecar of a pod has 64 MiB. */
@@ -378,30 +379,12 @@ static int check(const struct sidecar_config *c, char **ret_error)
 
 static int read_token(struct sidecar_config *c, char **ret_error)
 {
-        cleanup_with(buf_donep) struct buf b = {0};
-        const char *text;
-        size_t len;
-        int r;
+        int r = c->admin_token_file[0] ? token_file_read(c->admin_token_file, &c->token) : 0;
 
-        buf_init(&b, 4096);
-        if (c->admin_token_file[0] == '\0')
-                return 0;
-        r = fs_read_file(c->admin_token_file, 4000, &b);
-        if (r < 0) {
+        if (r < 0)
                 (void)config_problem(ret_error, "admin.token.file %s: %s", c->admin_token_file,
-                                     strerrordesc_np(-r));
-                return r;
-        }
-        text = buf_cstr(&b);
-        if (!text)
-                return -ENOMEM;
-        len = strcspn(text, "\r\n");
-        /* The token becomes part of a header line: nothing in it may end that line. */
-        if (len == 0 || strlen(text) != b.len || strspn(text + len, "\r\n") != b.len - len)
-                return config_problem(ret_error, "admin.token.file %s: expected one line with the token",
-                                      c->admin_token_file);
-        c->token = strndup(text, len);
-        return c->token ? 0 : -ENOMEM;
+                                     r == -EINVAL ? "expected one line with the token" : strerrordesc_np(-r));
+        return r;
 }
 
 int sidecar_config_load(const char *path, const char *const *overrides, struct sidecar_config *c,
@@ -428,15 +411,14 @@ int sidecar_config_load(const char *path, const char *const *overrides, struct s
         r = first_error(r, take_id(c, ret_error));
         r = first_error(r, take_grace_period(c, ret_error));
         r = first_error(r, check(c, ret_error));
+        c->has_valid_keys = r == 0;
         return first_error(r, read_token(c, ret_error));
 }
 
 void sidecar_config_done(struct sidecar_config *c)
 {
         config_done(sidecar_config_rows, sidecar_config_n_rows, c);
-        if (c->token)
-                explicit_bzero(c->token, strlen(c->token));
-        free(TAKE_PTR(c->token));
+        c->token = token_free(c->token);
 }
 
 void sidecar_config_params(const struct sidecar_config *c, int64_t requested_ms, struct drain_params *ret)
@@ -468,6 +450,7 @@ struct http_identity sidecar_config_identity(const struct sidecar_config *c)
 {
         return (struct http_identity){
                 .token = c->token,
+                .token_file = c->admin_token_file,
                 .basic = c->broker_kind == BROKER_REDPANDA && c->token && strchr(c->token, ':'),
                 .ca = c->admin_ca_file,
                 .cert = c->admin_cert_file,

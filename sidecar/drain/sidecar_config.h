@@ -53,9 +53,10 @@ struct sidecar_config {
         char *kubernetes_pod, *kubernetes_api, *kubernetes_credentials; /* kubernetes_pod "": no events */
         int64_t settle_ms, stall_ms, poll_ms, refresh_ms;
         int64_t backoff_min_ms, backoff_max_ms, connect_ms, request_ms;
-        char *token;    /* read from admin_token_file by sidecar_config_load(), or NULL */
-        char path[256]; /* of the file; empty if there is none, or it is the default one */
-        bool filled;    /* every member has a value, even if sidecar_config_load() reported problems */
+        bool has_valid_keys; /* if the load has failed, then only for the token's file */
+        char *token;         /* read from admin_token_file by sidecar_config_load(), or NULL */
+        char path[256];      /* of the file; empty if there is none, or it is the default one */
+        bool filled;         /* every member has a value, even if sidecar_config_load() reported problems */
         bool given[SIDECAR_KEYS_MAX]; /* by row: set in the file, the environment or an override */
 };
 

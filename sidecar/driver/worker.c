@@ -39,7 +39,7 @@ struct job {
         struct stop_request ask;
         char endpoint[ENDPOINT_SIZE];
         bool identifies;
-        char *credentials[4];
+        char *credentials[5];
         struct http_identity identity;
         int error;
         struct worker_reply reply;
@@ -247,7 +247,7 @@ int worker_call(struct driver *d, const struct driver_request *request, http_rep
 int worker_identify(struct driver *d, const struct http_identity *who)
 {
         struct worker *w = container_of(d, struct worker, base);
-        const char *texts[] = {who->token, who->ca, who->cert, who->key};
+        const char *texts[] = {who->token, who->ca, who->cert, who->key, who->token_file};
         struct job *j;
 
         if (!w->driver->identify)
@@ -267,7 +267,8 @@ int worker_identify(struct driver *d, const struct http_identity *who)
                                              .basic = who->basic,
                                              .ca = j->credentials[1],
                                              .cert = j->credentials[2],
-                                             .key = j->credentials[3]};
+                                             .key = j->credentials[3],
+                                             .token_file = j->credentials[4]};
         enqueue(w, j);
         return 0;
 }

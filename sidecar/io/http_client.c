@@ -12,12 +12,13 @@
 #include <strings.h>
 
 #include "base/portable.h"
+#include "io/token_file.h"
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/slog.h"
 
-enum { WHO_TOKEN, WHO_CA, WHO_CERT, WHO_KEY, N_WHO }; /* of struct http_identity */
+enum { WHO_TOKEN, WHO_CA, WHO_CERT, WHO_KEY, WHO_TOKEN_FILE, N_WHO }; /* of struct http_identity */
 
 /* Set by the first client. */
 
@@ -29,6 +30,7 @@ struct http_client {
         char *who[N_WHO];
         bool basic; /* who[WHO_TOKEN] is user:password */
         bool insecure;
+        unsigned renewals; /* how often its file has had another token */
         struct list calls;
 };
 
@@ -42,6 +44,7 @@ struct http_call {
         char detail[CURL_ERROR_SIZE];
         int64_t deadline_ms;
         int hops;
+        unsigned renewals; /* the client's, when the request got its token */
         bool body_too_big;
         http_reply_fn fn;
         void *userdata;
@@ -164,7 +167,9 @@ static int add_headers(struct http_call *call)
         cleanup_with(freep) char *line = NULL;
         int r;
 
-        r = add_header(call, "Content-Type: application/json");
+        call->renewals = call->client->renewals;
+        r = add_header(call, strcmp(call->method, "PATCH") == 0 ? "Content-Type: application/merge-patch+json"
+                                                                : "Content-Type: application/json");
         if (r == 0)
                 r = add_header(call, "Accept: application/json");
         if (r == 0)
@@ -270,6 +275,25 @@ static int follow_redirect(struct http_call *call, long status)
         return r < 0 ? r : 1;
 }
 
+/* A token stays in use until it is rejected, because its successor may reach this host before the server.
+ * Returns 1 when the call is repeated with that successor, 0 or -errno. */
+static int renew_token(struct http_call *call, long status)
+{
+        struct http_client *c = call->client;
+        char *token = NULL;
+
+        if ((status != 401 && status != 403) || !c->who[WHO_TOKEN_FILE] ||
+            token_file_read(c->who[WHO_TOKEN_FILE], &token) < 0)
+                return 0;
+        c->renewals += strcmp(token, c->who[WHO_TOKEN] ?: "") != 0;
+        (void)token_free(c->who[WHO_TOKEN]);
+        c->who[WHO_TOKEN] = token;
+        if (call->renewals == c->renewals)
+                return 0;
+        curl_slist_free_all(TAKE_PTR(call->headers));
+        return add_headers(call) ?: call_setup(call) ?: call_begin(call) ?: 1;
+}
+
 static void call_finish(struct http_call *finished, int error, long status)
 {
         cleanup_with(call_freep) struct http_call *call = finished;
@@ -300,7 +324,7 @@ static void on_transfer_done(struct http_call *call, CURLcode code)
                 return;
         }
         (void)curl_multi_remove_handle(call->client->multi, call->easy); /* before it is added again */
-        r = follow_redirect(call, status);
+        r = follow_redirect(call, status) ?: renew_token(call, status);
         if (r == 1)
                 return;
         if (r < 0 && call->detail[0] == '\0')
@@ -399,15 +423,14 @@ static int want_fd(CURL *easy, curl_socket_t fd, int what, void *userdata, void 
 
 static void forget(char *who[N_WHO])
 {
-        if (who[WHO_TOKEN])
-                explicit_bzero(who[WHO_TOKEN], strlen(who[WHO_TOKEN]));
+        who[WHO_TOKEN] = token_free(who[WHO_TOKEN]);
         for (int i = 0; i < N_WHO; i++)
                 free(TAKE_PTR(who[i]));
 }
 
 int http_client_identify(struct http_client *c, const struct http_identity *who)
 {
-        const char *texts[N_WHO] = {who->token, who->ca, who->cert, who->key};
+        const char *texts[N_WHO] = {who->token, who->ca, who->cert, who->key, who->token_file};
         char *fresh[N_WHO] = {NULL};
 
         for (int i = 0; i < N_WHO; i++) {

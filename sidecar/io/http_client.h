@@ -25,6 +25,7 @@ struct http_limits {
 /* Who asks, and whom it believes; each "" or NULL: none. Files are read when a connection is made. */
 struct http_identity {
         const char *token;      /* bearer token sent with every request */
+        const char *token_file; /* after a 401 or 403, a request is repeated if this has another token */
         bool basic;             /* it is user:password instead */
         const char *ca;         /* PEM: who may have signed a server's certificate; none: the system's CAs */
         const char *cert, *key; /* PEM: shown to servers that ask for a certificate */

@@ -66,11 +66,8 @@ enum pod_fate fate_judge(const struct fate_facts *f)
         /* Brokers outside the StatefulSet, as in a migration, must take over its leaders. */
         if (fate_set_ends(f))
                 return set_is_whole_cluster(f) ? FATE_CLUSTER_ENDS : FATE_MAY_END;
-        /* An uninstallation deletes the pod's account and role with the StatefulSet. A rejection alone is no
-         * proof of that, so it must not declare a shutdown while other brokers serve. */
-        if (f->set.status == 401 || f->set.status == 403)
-                return FATE_MAY_END;
         if (f->set.json && ordinals_contain(statefulset_ordinals(f->set.json), f->ordinal))
                 return FATE_RETURNS;
+        /* This includes a 401 or 403, which an API server also returns just after its start. */
         return FATE_UNKNOWN;
 }

@@ -11,7 +11,7 @@ enum pod_fate {
         FATE_UNASKED,      /* the stop is not that of a pod with kubernetes.pod */
         FATE_UNKNOWN,      /* also a pod without a StatefulSet, and one that a scale-down removes */
         FATE_RETURNS,      /* its StatefulSet wants it */
-        FATE_MAY_END,      /* a shutdown only if all other brokers request a stop too */
+        FATE_MAY_END,      /* its set ends; a shutdown only if all other brokers request a stop too */
         FATE_CLUSTER_ENDS, /* every online broker's pod is being removed */
 };
 

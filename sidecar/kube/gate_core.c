@@ -84,6 +84,7 @@ static int take_request(const json_t *o, struct gate_review *ret, char error[128
                         json_has_text(o, "subResource", "eviction") &&
                         json_has_text(resource, "resource", "pods");
         if (json_has_text(o, "operation", "UPDATE") && json_has_text(resource, "resource", "statefulsets")) {
+                ret->is_scale = json_has_text(o, "subResource", "scale");
                 ret->ordinals_before = statefulset_ordinals(json_object_get(o, "oldObject"));
                 ret->ordinals_after = statefulset_ordinals(json_object_get(o, "object"));
         }
@@ -143,7 +144,7 @@ static void nobody_answers(const struct gate_heard *h, struct gate_verdict *v)
 }
 
 /* The stand-alone gate returns 429 for these too. */
-static bool ends_kubectl_drain(int status)
+static bool is_rejection(int status)
 {
         bool passes = status == DRIVER_BUSY || status == DRIVER_ENDED || status == DRIVER_WAIT;
 
@@ -177,8 +178,9 @@ static void refused(const struct gate_heard *h, struct gate_verdict *v)
                                " partitions would be unavailable or below min.insync.replicas; waiting for "
                                "other replicas",
                                h->broker, r->blocked_total);
-        } else if (ends_kubectl_drain(r->http_status)) {
-                v->code = r->http_status; /* waiting does not change it (L3) */
+        } else if (is_rejection(r->http_status)) {
+                /* Waiting changes only a 401: a new token reaches the pods at different times. */
+                v->code = r->http_status == 401 ? TOO_MANY_REQUESTS : r->http_status;
                 (void)snprintf(v->message, sizeof(v->message),
                                "the brokers rejected the drain: %.300s; check the sidecar's admin.token.file "
                                "or client.properties",

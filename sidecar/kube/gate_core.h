@@ -21,6 +21,7 @@ struct gate_review {
         bool has_grace;
         bool eviction, deletion; /* of a pod; the gate ignores anything else */
         bool dry_run;
+        bool is_scale; /* a Scale has only a number of replicas, so its ordinals count from 0 */
         struct ordinals ordinals_before, ordinals_after; /* of an update of the StatefulSet named `pod` */
 };
 

@@ -328,17 +328,23 @@ static bool ends_in(const char *name, size_t len, const char *suffix)
         return n <= len && memcmp(name + len - n, suffix, n) == 0 && (n == len || name[len - n - 1] == '-');
 }
 
+int32_t pod_ordinal(const char *name)
+{
+        const char *dash = strrchr(name, '-');
+        int32_t ordinal;
+
+        return dash && parse_int32(dash + 1, 0, INT32_MAX, &ordinal) == 0 ? ordinal : -1;
+}
+
 static int32_t id_by_name(const char *name, const char *names)
 {
         const char *dash = strrchr(name, '-');
+        const int32_t ordinal = pod_ordinal(name);
         struct name_rule rule;
-        int32_t ordinal;
 
-        while (dash && next_rule(&names, &rule) > 0)
+        while (ordinal >= 0 && next_rule(&names, &rule) > 0)
                 if (strcmp(rule.suffix, "*") == 0 || ends_in(name, (size_t)(dash - name), rule.suffix))
-                        return parse_int32(dash + 1, 0, INT32_MAX - rule.offset, &ordinal) == 0
-                                       ? ordinal + rule.offset
-                                       : -1;
+                        return ordinal <= INT32_MAX - rule.offset ? ordinal + rule.offset : -1;
         return -1;
 }
 

@@ -47,6 +47,8 @@ struct ordinals {
         int32_t first, end; /* `end` is excluded */
 };
 
+/* The number at the end of a pod's name; -1 if there is none. */
+int32_t pod_ordinal(const char *name);
 /* The pods that a StatefulSet, or its Scale, wants. */
 struct ordinals statefulset_ordinals(const json_t *o);
 static inline bool ordinals_contain(struct ordinals o, int32_t ordinal)

@@ -6,15 +6,44 @@
 
 #define FORBIDDEN 403
 
-struct ordinals scale_removed(const struct gate_review *review, const char *set)
+int32_t scale_next_removed(const struct gate_review *review, int32_t previous)
 {
-        const struct ordinals before = review->ordinals_before, after = review->ordinals_after;
+        int32_t ordinal = MAX(previous + 1, review->ordinals_before.first);
+
+        if (ordinals_contain(review->ordinals_after, ordinal))
+                ordinal = review->ordinals_after.end;
+        return ordinal < review->ordinals_before.end ? ordinal : -1;
+}
+
+bool scale_removes_brokers(const struct gate_review *review, const char *set)
+{
         char name[sizeof(review->namespace) + sizeof(review->pod)];
 
         (void)snprintf(name, sizeof(name), "%s/%s", review->namespace, review->pod);
-        if (strcmp(name, set) != 0 || after.end == after.first || after.end >= before.end)
-                return (struct ordinals){0};
-        return (struct ordinals){MAX(before.first, after.end), before.end};
+        return strcmp(name, set) == 0 && review->ordinals_after.end > review->ordinals_after.first &&
+               scale_next_removed(review, -1) >= 0;
+}
+
+static struct ordinals starting_at(int32_t first, struct ordinals o)
+{
+        return (struct ordinals){first, first + (o.end - o.first)};
+}
+
+void scale_locate(struct gate_review *review, const json_t *statefulset)
+{
+        const int32_t first = statefulset_ordinals(statefulset).first;
+
+        review->ordinals_before = starting_at(first, review->ordinals_before);
+        review->ordinals_after = starting_at(first, review->ordinals_after);
+}
+
+void scale_refuse_unlocated(const char *why, struct gate_verdict *ret)
+{
+        *ret = (struct gate_verdict){.code = FORBIDDEN};
+        (void)snprintf(ret->message, sizeof(ret->message),
+                       "cannot read the StatefulSet to tell which pods would be removed: %.400s. Retry, or "
+                       "change spec.replicas in the StatefulSet itself",
+                       why);
 }
 
 /* Without ZooKeeper, a controller reports its last known state. */
@@ -35,7 +64,6 @@ bool scale_broker_is_empty(const struct controller_result *r)
 void scale_refuse(const struct gate_review *review, int32_t id_offset, int32_t broker,
                   const struct controller_result *r, struct gate_verdict *ret)
 {
-        const struct ordinals after = review->ordinals_after;
         char ids[700] = "";
         size_t len = 0;
 
@@ -48,11 +76,12 @@ void scale_refuse(const struct gate_review *review, int32_t id_offset, int32_t b
                 return;
         }
         /* One command for all of them, so that none receives another's replicas. */
-        for (int64_t i = after.end; i < review->ordinals_before.end && len + 24 < sizeof(ids); i++)
+        for (int32_t i = -1; (i = scale_next_removed(review, i)) >= 0 && len + 24 < sizeof(ids);)
                 len += (size_t)snprintf(ids + len, sizeof(ids) - len, "%s%" PRId64, len > 0 ? "," : "",
-                                        i + id_offset);
+                                        (int64_t)i + id_offset);
         (void)snprintf(ret->message, sizeof(ret->message),
                        "broker %" PRId32 " still has %" PRId32 " replicas. Move them first, then retry: "
                        "kubectl -n %s exec %s-%" PRId32 " -c broker -- stepdown decommission %s",
-                       broker, current_doc(r)->replicas, review->namespace, review->pod, after.first, ids);
+                       broker, current_doc(r)->replicas, review->namespace, review->pod,
+                       review->ordinals_before.first, ids);
 }

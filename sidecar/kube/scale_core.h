@@ -5,9 +5,15 @@
 
 #include "kube/gate_core.h"
 
-/* The ordinals that @review removes from @set ("namespace/name"). There are none for any other request, and
- * none for a scale to 0, which stops the cluster and keeps every replica for its next start. */
-struct ordinals scale_removed(const struct gate_review *review, const char *set);
+/* Whether @review removes brokers from @set ("namespace/name"). A scale to 0 does not: it stops the cluster
+ * and keeps every replica for its next start. */
+bool scale_removes_brokers(const struct gate_review *review, const char *set);
+/* Makes the ordinals of a Scale count from the first one of its @statefulset. */
+void scale_locate(struct gate_review *review, const json_t *statefulset);
+/* The refusal of a Scale whose StatefulSet cannot be read, for the reason @why. */
+void scale_refuse_unlocated(const char *why, struct gate_verdict *ret);
+/* The lowest ordinal above @previous that @review removes; -1 if there is none. */
+int32_t scale_next_removed(const struct gate_review *review, int32_t previous);
 
 /* Whether the result of DRIVER_BROKER proves that the broker has no replicas. */
 bool scale_broker_is_empty(const struct controller_result *r);

@@ -89,6 +89,7 @@ class FakeKube(http.server.ThreadingHTTPServer):
             "kind": "StatefulSet",
             "metadata": {"name": "broker", "uid": "set-1", "generation": 2},
             "spec": {"updateStrategy": {"type": self.strategy}, "selector": {"matchLabels": {"app": "broker"}},
+                     "template": {"metadata": {}, "spec": {}},
                      "replicas": len(self.cluster.brokers), "ordinals": {"start": self.cluster.brokers[0].id}},
             "status": {"updateRevision": revision, "observedGeneration": generation},
         }
@@ -173,6 +174,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def remove(self):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"] or 0)))
+        if self.path.endswith("/pods?dryRun=All"):
+            return self.admitted() and self.refuse(409, "already exists")
         self.server.token = self.server.revoke_before_eviction or self.server.token
         if not self.admitted():
             return

@@ -79,7 +79,8 @@ static const char *look_up(struct driver_config where, struct document *ret)
 {
         const struct driver_request request = {.op = DRIVER_CLUSTER, .broker = -1};
 
-        where.identity.token = NULL; /* a query needs none, and it may be another cluster's */
+        /* A query needs no token, and it may be another cluster's. */
+        where.identity.token = where.identity.token_file = NULL;
         where.state_dir = NULL;
         where.call_timeout_ms = LOOKUP_MS;
         where.limits.body_bytes = BODY_BYTES;

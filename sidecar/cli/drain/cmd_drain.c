@@ -293,7 +293,7 @@ static int exit_status(const struct options *o, const struct drain_status *st)
          */
         if (st->state == DRAIN_UNKNOWN_BROKER && o->broker >= 0 && !under_exec_stop())
                 return CLI_BROKER_GONE;
-        /* 400, 401, 403: trying again changes nothing (L3). */
+        /* 400, 401, 403: the request or the credentials need a correction. */
         if (st->why == DRAIN_WHY_REFUSED && !under_exec_stop())
                 return CLI_FAILED;
         return drain_phase_exit_status(st->state);
@@ -481,6 +481,14 @@ static bool is_hook(const struct options *o)
         return o->before_stop || o->clear_stale;
 }
 
+/* A hook that gave up for an empty or missing token would let an unchecked stop through. The sidecar may
+ * still have the token, and otherwise the hook waits for it. */
+static bool can_await_token(const struct options *o, const struct sidecar_config *config)
+{
+        return is_hook(o) && o->wait && !o->dry_run && !o->restart && config->has_valid_keys &&
+               config->broker_kind != BROKER_KAFKA && config->admin_token_file[0] && !config->token;
+}
+
 /* The sidecar acts on its own cluster, whichever one the user has named. */
 static void bypass_foreign_sidecar(struct options *o, struct target *t)
 {
@@ -529,7 +537,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         kafka_user_expect_hook();
         stop_record_prepare(writes_record(&o) ? &paths : NULL);
         if (target_open(self->name, &o.target, is_hook(&o) ? TARGET_HOOK : TARGET_CHANGE, &t) < 0 &&
-            !sidecar_can_stand_in(&o, &t.config)) {
+            !can_await_token(&o, &t.config) && !sidecar_can_stand_in(&o, &t.config)) {
                 record_no_config(&o);
                 return CLI_USAGE;
         }

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/parse.h"
 #include "driver/query.h"
 #include "kube/api_server.h"
+#include "kube/pod_core.h"
 
 #define CLUSTER_CALL_MS    2000
 #define CLUSTER_BODY_BYTES (16 << 20)
@@ -45,15 +45,14 @@ static bool read_object(struct reader *r, const char *path, struct fate_object *
 static void read_objects(struct reader *r, const char *identity, struct fate_facts *f)
 {
         char namespace[254], pod[254], path[600];
-        const char *dash;
 
         if (sscanf(identity, "%253[a-z0-9-]/%253[a-z0-9.-]", namespace, pod) != 2)
                 return;
-        dash = strrchr(pod, '-');
-        if (!dash || parse_int32(dash + 1, 0, INT32_MAX, &f->ordinal) < 0)
+        f->ordinal = pod_ordinal(pod);
+        if (f->ordinal < 0)
                 return;
         (void)snprintf(path, sizeof(path), "/apis/apps/v1/namespaces/%s/statefulsets/%.*s", namespace,
-                       (int)(dash - pod), pod);
+                       (int)(strrchr(pod, '-') - pod), pod);
         if (!read_object(r, path, &f->set))
                 return;
         (void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s", namespace);

@@ -45,5 +45,6 @@ struct stop_request stop_terms_apply(const struct drain_session_options *o,
                                bound_of(&r, jobs), &r);
         /* Such a command has left before its drain can fail. */
         r.terms.declines &= o->wait;
+        r.unattended &= o->wait;
         return r;
 }

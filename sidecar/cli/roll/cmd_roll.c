@@ -13,6 +13,7 @@
 #include "cli/roll/kube_api.h"
 #include "cli/roll/probe_topic.h"
 #include "cli/roll/roll_deputy.h"
+#include "cli/roll/roll_job.h"
 #include "cli/roll/roll_plan.h"
 #include "cli/roll/roll_reach.h"
 #include "cli/roll/roll_run.h"
@@ -74,6 +75,8 @@ static const struct cli_option options[] = {
         {"delete", CLI_FLAG, AT(delete), NULL,
          "delete pods instead of evicting them, bypassing the disruption budget", 0, 0},
         {"all-pods", CLI_FLAG, AT(all_pods), NULL, "also restart pods that are up to date", 0, 0},
+        {"job", CLI_STRING, AT(job), "NAME",
+         "run as this Job of the Helm chart, and roll only to its revision", 0, 0},
         {"max-unavailable", CLI_INT32, AT(max_unavailable), "N",
          "brokers to restart concurrently, if that is safe for every partition (default 1)", 1,
          ROLL_BROKERS_MAX},
@@ -115,8 +118,8 @@ static const struct cli_section sections[] = {
         {"probe", "client probe"}, {"config", "cluster selection"},  {0},
 };
 
-static const char *const not_kept[] = {"dry-run", "resume", "abort",    "status",
-                                       "state",   "json",   "no-probe", NULL};
+static const char *const not_kept[] = {"dry-run", "resume",   "abort", "status", "state",
+                                       "json",    "no-probe", "job",   NULL};
 
 static const struct cli_exit_row exits[] = {
         {CLI_OK, "all brokers were restarted and are in sync; --abort: aborted"},
@@ -204,6 +207,9 @@ static int check_usage(const struct cli_verb *self, const struct roll_options *o
                 return cli_usage(self, "the --probe-* options require --probe");
         if (o->probe_ms < PROBE_MIN_MS)
                 return cli_usage(self, "--probe-timeout must be at least 10s");
+        if (o->job && (!o->statefulset || !kube_is_name(o->job) || o->resume || o->abort))
+                return cli_usage(self,
+                                 "--job takes the name of a Job, and requires a new roll with --statefulset");
         if (o->kube_server && (o->kubeconfig || o->context))
                 return cli_usage(self, "--kube-server cannot be combined with --kubeconfig or --context");
         if ((o->kubeconfig || o->context) && !o->statefulset && !o->resume && !o->abort && !o->status)
@@ -323,6 +329,8 @@ static int run_record(struct roll_options *given, const char *path, int *lock, s
                      : terminal_is_live(STDOUT_FILENO) ? ROLL_SHOW_LIVE
                                                        : ROLL_SHOW_LINES;
         slog_set_default_level(SLOG_ERROR); /* what happens is told by the roll itself */
+        if (o->job && !o->dry_run)
+                return roll_job_run(&setup, run_with_probe_topic);
         if (!o->resume && !o->abort) {
                 r = roll_plan(o, &t.config, record);
                 if (r != CLI_OK || record->roll.n == 0)

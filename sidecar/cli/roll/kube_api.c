@@ -4,14 +4,18 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/json_get.h"
 #include "base/text.h"
 #include "io/http_client.h"
+#include "kube/api_retry_core.h"
 #include "kube/pod_core.h"
 
 #define STALE_POLLS   120
 #define STALE_POLL_US 250000
 #define IN_POD        "/var/run/secrets/kubernetes.io/serviceaccount/"
+#define RETRIES_MS    6000 /* an operator may be waiting for the error */
+#define RETRY_US      500000
 #define CALL_MS       30000
 
 /* --- where --- */
@@ -104,16 +108,21 @@ int kube_parse_set(const json_t *o, struct kube_set *ret)
         json_t *labels = json_object_get(json_object_get(json_object_get(o, "spec"), "selector"),
                                          "matchLabels"),
                *v;
+        const json_t *notes = json_object_get(json_object_get(o, "metadata"), "annotations");
         struct kube_set s = {0};
         const char *key;
         int r = 0;
 
         text_copy(s.uid, sizeof(s.uid), text_at(o, "metadata", "uid"));
         text_copy(s.revision, sizeof(s.revision), text_at(o, "status", "updateRevision"));
+        text_copy(s.job, sizeof(s.job), json_get_text(notes, "stepdown/roll-job"));
+        text_copy(s.zookeeper, sizeof(s.zookeeper), json_get_text(notes, "stepdown/zookeeper"));
+        s.is_automatic = json_has_text(notes, "stepdown/roll-automatic", "true");
+        s.generation = json_get_int(json_object_get(o, "metadata"), "generation", 0);
         s.ordinals = statefulset_ordinals(o);
         s.on_delete = strcmp(text_at(json_object_get(o, "spec"), "updateStrategy", "type"), "OnDelete") == 0;
         s.stale = json_integer_value(json_object_get(json_object_get(o, "status"), "observedGeneration")) <
-                  json_integer_value(json_object_get(json_object_get(o, "metadata"), "generation"));
+                  s.generation;
         json_object_foreach(labels, key, v)
         {
                 if (r == 0 && s.selector[0])
@@ -156,7 +165,7 @@ int kube_target_open(const struct kube_target *t, struct loop *loop, struct api_
 
 struct waiting {
         struct loop *loop;
-        json_t *object;
+        struct kube_response response;
         struct reason why;
 };
 
@@ -164,29 +173,35 @@ static void on_waited(const struct api_reply *r, void *userdata)
 {
         struct waiting *w = userdata;
 
-        w->object = json_incref(r->object);
+        w->response = (struct kube_response){r->status, json_incref(r->object)};
         w->why = r->why;
         loop_stop(w->loop);
 }
 
-/* The body of a 200, or NULL and why not. */
-static json_t *call(const struct kube_target *t, const char *method, const char *path, const json_t *body,
-                    char error[400])
+struct kube_response kube_call(const struct kube_target *t, const char *method, const char *path,
+                               const json_t *body, char error[400])
 {
+        const int64_t limit_ms = clock_mono_ms() + RETRIES_MS;
         struct waiting w = {.why = {"out of memory"}};
         struct api_server *api = NULL;
+        struct api_retry retry = {0};
+        bool sends = loop_new("kube", &w.loop) == 0 && kube_target_open(t, w.loop, &api) == 0;
 
-        if (loop_new("kube", &w.loop) == 0 && kube_target_open(t, w.loop, &api) == 0) {
-                if (api_server_call(api, method, path, body, on_waited, &w, NULL) == 0)
-                        (void)!loop_run(w.loop); /* a failure leaves no object */
-                else
+        while (sends) {
+                if (api_server_call(api, method, path, body, on_waited, &w, NULL) < 0) {
                         reason_format(&w.why, "%s", api_server_error(api));
+                        break;
+                }
+                sends = loop_run(w.loop) == 0 && clock_mono_ms() < limit_ms &&
+                        api_retry_judge(&retry, w.response.status, clock_mono_ms()) == API_RETRY;
+                if (sends)
+                        (void)usleep(RETRY_US);
         }
         (void)api_server_free(api);
         (void)loop_free(w.loop);
-        if (!w.object)
+        if (!w.response.object)
                 (void)snprintf(error, 400, "%.100s: %.280s", t->server, w.why.text);
-        return w.object;
+        return w.response;
 }
 
 static int take_pods(const struct kube_set *set, struct kube_pods *ret)
@@ -211,7 +226,7 @@ static int get_current_set(const struct kube_target *t, struct kube_set *ret, ch
         (void)snprintf(path, sizeof(path), "/apis/apps/v1/namespaces/%s/statefulsets/%s", t->namespace,
                        t->set);
         for (int i = 0; i < STALE_POLLS; i++) {
-                cleanup_with(json_decrefp) json_t *body = call(t, "GET", path, NULL, error);
+                cleanup_with(json_decrefp) json_t *body = kube_call(t, "GET", path, NULL, error).object;
                 int r = body ? kube_parse_set(body, ret) : -EIO;
 
                 if (r < 0 || !ret->stale)
@@ -237,7 +252,7 @@ int kube_find_pods(const struct kube_target *t, struct kube_set *ret_set, struct
         if (r == 0) {
                 (void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s/pods?labelSelector=%s",
                                t->namespace, ret_set->selector);
-                ret_pods->json = call(t, "GET", path, NULL, error);
+                ret_pods->json = kube_call(t, "GET", path, NULL, error).object;
                 if (!ret_pods->json)
                         return -EIO;
                 r = take_pods(ret_set, ret_pods);
@@ -250,11 +265,14 @@ int kube_find_pods(const struct kube_target *t, struct kube_set *ret_set, struct
 
 int kube_delete_pod(const struct kube_target *t, const struct pod *pod, char error[400])
 {
-        json_auto_t *options = json_pack("{s:{s:s}}", "preconditions", "uid", pod->uid), *response = NULL;
+        json_auto_t *options = json_pack("{s:{s:s}}", "preconditions", "uid", pod->uid);
+        struct kube_response r = {0};
         char path[400];
 
         (void)snprintf(error, 400, "out of memory");
         (void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s/pods/%s", t->namespace, pod->name);
-        response = options ? call(t, "DELETE", path, options, error) : NULL;
-        return response ? 0 : -EIO;
+        if (options)
+                r = kube_call(t, "DELETE", path, options, error);
+        json_decref(r.object);
+        return kube_pod_is_removed(r.status) ? 0 : -EIO;
 }

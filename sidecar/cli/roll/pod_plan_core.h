@@ -20,8 +20,24 @@ enum pod_step pod_plan_step(const struct kube_set *set, const struct pod *pod, b
  * controller, and despite its disruption budget. */
 bool pod_plan_is_broken(const struct pod *pod);
 
-/* The number at the end of its name; -1 if there is none. */
-int32_t pod_plan_ordinal(const struct pod *pod);
+enum pod_wait {
+        POD_WAIT_NONE,
+        POD_WAIT_CREATION, /* there is no pod */
+        POD_WAIT_NODE,
+        POD_WAIT_START,     /* its status names no obstacle, as for a volume that cannot be mounted */
+        POD_WAIT_CONTAINER, /* its image or its configuration */
+        POD_WAIT_CRASH,
+        N_POD_WAITS
+};
 
-/* Whether a new pod, first seen stuck @stuck_for_ms ago, fails the roll. @return_ms is --return-timeout. */
-bool pod_plan_has_failed(const struct pod *pod, int64_t stuck_for_ms, int64_t return_ms);
+/* When a new pod was first seen waiting for each cause; 0: it was not. */
+struct pod_clocks {
+        int64_t since_ms[N_POD_WAITS];
+};
+
+/* Notes the state of a new pod, which is NULL while it does not exist. Returns whether that fails the roll.
+ * @return_ms is --return-timeout. */
+bool pod_plan_has_failed(struct pod_clocks *clocks, const struct pod *pod, int64_t return_ms, int64_t now_ms);
+
+/* The latest of the events in @list that is about the pod @name or that names it; NULL if there is none. */
+const json_t *pod_plan_find_event(const json_t *list, const char *name);

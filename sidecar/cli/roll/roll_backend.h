@@ -23,7 +23,8 @@ struct roll_backend_events {
 };
 
 struct roll_backend_ops {
-        /* ROLL_JOB_RESTART, _STOP, _CHANGE or _START of broker @id; done() comes once, later. */
+        /* ROLL_JOB_RESTART, _STOP, _CHANGE or _START of broker @id; done() comes once, later. The pods'
+         * backend also takes ROLL_JOB_CHECK: whether the pod can be replaced. */
         int (*begin)(struct roll_backend *b, int32_t id, enum roll_job job);
         struct roll_backend *(*free)(struct roll_backend *b);
 };

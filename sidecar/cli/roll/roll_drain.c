@@ -175,6 +175,7 @@ static void fill_job(const struct work *w, struct stop_request *ret)
                        o->reason ? ": " : "", o->reason ? o->reason : "");
         *ret = (struct stop_request){.intent = STOP_INTENT_RESTART,
                                      .before_stop = true,
+                                     .unattended = o->job != NULL,
                                      .epoch = DRAIN_UNKNOWN,
                                      .deadline_ms = o->deadline_ms};
         stop_request_describe(ret, reason, "stepdown roll");

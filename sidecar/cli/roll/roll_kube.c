@@ -10,16 +10,19 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/json_get.h"
 #include "base/list.h"
 #include "base/text.h"
 #include "cli/roll/kube_api.h"
 #include "cli/roll/pod_plan_core.h"
+#include "cli/roll/pod_trial_core.h"
 #include "cli/roll/roll_backend.h"
+#include "kube/api_retry_core.h"
 
 #define POLL_MS  1000
 #define AGAIN_MS 5000 /* after a 429 that does not say when */
 
-enum step { ASK_SET, ASK_POD, EVICT, WATCH };
+enum step { ASK_SET, ASK_POD, TRY_POD, EVICT, ASK_EVENTS, WATCH, N_STEPS };
 
 struct pods {
         struct roll_backend base;
@@ -39,14 +42,19 @@ struct pod_job {
         int32_t id;
         enum roll_job job;
         enum step step;
-        bool old_api; /* policy/v1beta1, before Kubernetes 1.22 */
-        bool deletes; /* instead of evicting */
-        int64_t deadline_ms, stuck_ms;
-        char victim[64];    /* uid of the pod that has to go; "": not known yet */
-        char revision[254]; /* that the new one must have */
+        bool old_api;    /* policy/v1beta1, before Kubernetes 1.22 */
+        bool deletes;    /* instead of evicting */
+        bool is_removed; /* the old pod is leaving or gone */
+        int64_t deadline_ms;
+        struct pod_clocks clocks;
+        struct api_retry retries[N_STEPS];
+        int64_t deleted_ms, refused_ms; /* since when the set is missing, and the dry run fails; or 0 */
+        json_t *set, *pod;              /* as last read; no pod: NULL */
+        char victim[64];                /* uid of the pod that has to go; "": not known yet */
+        char revision[254];             /* of `set` */
         enum roll_result result;
         bool over;
-        char text[400];
+        char text[1000];
 };
 
 static struct pod_job *job_free(struct pod_job *j)
@@ -56,6 +64,8 @@ static struct pod_job *job_free(struct pod_job *j)
         list_remove(&j->node);
         (void)api_call_cancel(j->call);
         (void)loop_timer_remove(j->timer);
+        json_decref(j->set);
+        json_decref(j->pod);
         free(j);
         return NULL;
 }
@@ -91,12 +101,35 @@ static void say(const struct pod_job *j, const char *text)
         j->pods->base.events->say(j->id, text, j->pods->base.events->userdata);
 }
 
+/* Ends the roll. Unlike ROLL_HARM, ROLL_FAILED returns a drained broker that still runs to service. */
+static void give_up(struct pod_job *j, const char *what, const char *why)
+{
+        roll_end(&j->pods->record->roll, ROLL_COMMAND_FAILED, j->id, clock_mono_ms());
+        end(j, j->job == ROLL_JOB_RESTART && !j->is_removed ? ROLL_FAILED : ROLL_HARM, "%s: %s", what, why);
+}
+
+static bool has_lasted(int64_t *since_ms)
+{
+        *since_ms = *since_ms ?: clock_mono_ms();
+        return clock_mono_ms() - *since_ms >= API_REJECTION_MS;
+}
+
+static void keep(json_t **slot, json_t *object)
+{
+        json_decref(*slot);
+        *slot = json_incref(object);
+}
+
 /* --- what comes back --- */
 
 static void on_set(struct pod_job *j, const struct api_reply *r)
 {
         struct kube_set set;
 
+        if (r->status == 404 && has_lasted(&j->deleted_ms)) {
+                give_up(j, "the StatefulSet has been deleted", r->why.text);
+                return;
+        }
         if (r->status != 200 || !r->body || kube_parse_set(r->body, &set) < 0) {
                 say(j, r->why.text[0] ? r->why.text : "the API server's response is not a StatefulSet");
                 again(j, ASK_SET, POLL_MS);
@@ -107,22 +140,65 @@ static void on_set(struct pod_job *j, const struct api_reply *r)
                 again(j, ASK_SET, POLL_MS);
                 return;
         }
+        j->deleted_ms = 0;
+        keep(&j->set, r->object);
         memcpy(j->revision, set.revision, sizeof(j->revision));
         again(j, ASK_POD, 0);
 }
 
-/* Ends the job if the pod has failed. */
+/* Ends the job if the new pod has failed. @pod is NULL while there is none. */
 static void judge_stuck(struct pod_job *j, const struct pod *pod, enum step next)
 {
-        /* The first restart follows the crash immediately, so a poll may see only its count. */
-        if (j->stuck_ms == 0 && (pod->stuck[0] || pod->restarted))
-                j->stuck_ms = clock_mono_ms();
-        if (pod->stuck[0])
-                say(j, pod->stuck);
-        if (pod_plan_has_failed(pod, clock_mono_ms() - j->stuck_ms, j->pods->options->return_ms))
-                end(j, ROLL_HARM, "the new pod fails to start: %s", pod->stuck);
-        else
+        const char *stuck = pod ? pod->stuck : "";
+
+        if (stuck[0])
+                say(j, stuck);
+        if (!pod_plan_has_failed(&j->clocks, pod, j->pods->options->return_ms, clock_mono_ms()))
                 again(j, next, POLL_MS);
+        else if (stuck[0] || next == WATCH)
+                end(j, ROLL_HARM, "the new pod fails to start: %s", stuck[0] ? stuck : "it is not running");
+        else
+                again(j, ASK_EVENTS, 0);
+}
+
+static void on_events(struct pod_job *j, const struct api_reply *r)
+{
+        const json_t *event = pod_plan_find_event(r->object, pod_of(j));
+        const char *what = j->pod ? "the new pod fails to start" : "Kubernetes does not create the new pod";
+
+        if (event)
+                end(j, ROLL_HARM, "%s: %s: %s", what, json_get_text(event, "reason"),
+                    json_get_text(event, "message"));
+        else
+                end(j, ROLL_HARM, "%s: see kubectl -n %s get events", what, j->pods->target.namespace);
+}
+
+/* A refusal must last, because a quota's usage lags behind the pods that have ended. */
+static void on_tried(struct pod_job *j, const struct api_reply *r)
+{
+        const char *message = json_get_text(r->body, "message");
+        const enum trial_result result = pod_trial_judge(r->status, message, j->pod);
+
+        if (result == TRIAL_UNKNOWN)
+                say(j, "a dry run cannot tell whether Kubernetes will admit the new pod; continuing");
+        if (result != TRIAL_REFUSED) {
+                end(j, ROLL_OK, "%s", "");
+        } else if (has_lasted(&j->refused_ms)) {
+                give_up(j, "Kubernetes would not admit the new pod, so the old one stays", message);
+        } else {
+                say(j, r->why.text);
+                again(j, ASK_SET, AGAIN_MS);
+        }
+}
+
+/* The successor would get the set's latest revision, and only the roll's own has been checked. */
+static void replace(struct pod_job *j)
+{
+        if (strcmp(j->revision, j->pods->record->revision) != 0)
+                give_up(j, "the StatefulSet has changed during the roll, and its new revision needs another",
+                        j->revision);
+        else
+                again(j, j->job == ROLL_JOB_CHECK ? TRY_POD : EVICT, 0);
 }
 
 static void on_watched(struct pod_job *j, const struct api_reply *r)
@@ -139,12 +215,10 @@ static void judge_new(struct pod_job *j, const struct pod *pod)
 {
         if (strcmp(pod->revision, j->revision) != 0) {
                 end(j, ROLL_HARM, "the new pod has revision %.60s, not %.60s", pod->revision, j->revision);
-        } else if (pod->stuck[0]) {
-                judge_stuck(j, pod, ASK_POD);
-        } else if (pod->started) {
+        } else if (pod->started && !pod->stuck[0]) {
                 end(j, ROLL_OK, "%s", "");
         } else {
-                again(j, ASK_POD, POLL_MS);
+                judge_stuck(j, pod, ASK_POD);
         }
 }
 
@@ -152,23 +226,28 @@ static void on_pod(struct pod_job *j, const struct api_reply *r)
 {
         struct pod pod;
 
+        keep(&j->pod, r->object);
         if (r->status == 404) { /* between two lives */
-                again(j, ASK_POD, POLL_MS);
+                j->is_removed = true;
+                judge_stuck(j, NULL, ASK_POD);
         } else if (r->status != 200 || !r->body || pod_parse(r->body, &pod) < 0) {
                 say(j, r->why.text[0] ? r->why.text : "the API server's response is not a pod");
-                again(j, ASK_POD, POLL_MS);
+                again(j, j->is_removed ? ASK_POD : ASK_SET, POLL_MS);
+        } else if (j->job == ROLL_JOB_CHECK) {
+                replace(j);
         } else if (pod.terminating) {
                 text_copy(j->victim, sizeof(j->victim), pod.uid); /* by us before, or by somebody else */
+                j->is_removed = true;
                 if (j->job == ROLL_JOB_START)
                         say(j, "waiting for its previous pod to terminate");
                 again(j, ASK_POD, POLL_MS);
         } else if (strcmp(pod.uid, j->victim) == 0) {
                 /* The eviction was refused, but the budget protects nothing in a pod that runs no broker. */
                 j->deletes = j->pods->options->delete || pod_plan_is_broken(&pod);
-                again(j, EVICT, 0);
+                replace(j);
         } else if (!j->victim[0] && (j->job == ROLL_JOB_RESTART || strcmp(pod.revision, j->revision) != 0)) {
                 text_copy(j->victim, sizeof(j->victim), pod.uid);
-                again(j, EVICT, 0);
+                replace(j);
         } else {
                 judge_new(j, &pod);
         }
@@ -184,33 +263,43 @@ static int64_t retry_after_ms(const struct api_reply *r)
 
 static void on_evicted(struct pod_job *j, const struct api_reply *r)
 {
-        if (r->status == 200 || r->status == 201 || r->status == 202 || r->status == 404 ||
-            r->status == 409) {
+        if (kube_pod_is_removed(r->status)) {
+                j->is_removed = true;
                 again(j, ASK_POD, POLL_MS / 4);
         } else if (r->status == 400 && !j->old_api && !j->deletes) {
                 j->old_api = true;
                 again(j, EVICT, 0);
-        } else if (r->status == 403 || r->status == 400) {
-                end(j, ROLL_HARM, "the request was rejected: %s", r->why.text);
         } else {
-                say(j, r->why.text); /* 429: the disruption budget, or an eviction gate, says how long it
-                                        takes */
-                again(j, ASK_POD, r->status == 429 ? retry_after_ms(r) : POLL_MS);
+                give_up(j, "the request was rejected", r->why.text);
         }
+}
+
+/* A 429 comes from the disruption budget or an eviction gate. The set may change during any such delay. */
+static void retry(struct pod_job *j, const struct api_reply *r)
+{
+        say(j, r->why.text);
+        again(j, j->is_removed || j->step == WATCH ? j->step : ASK_SET,
+              r->status == 429 ? retry_after_ms(r) : POLL_MS);
 }
 
 static void on_reply(const struct api_reply *r, void *userdata)
 {
         static void (*const by_step[])(struct pod_job *, const struct api_reply *) = {
-                [ASK_SET] = on_set, [ASK_POD] = on_pod, [EVICT] = on_evicted, [WATCH] = on_watched};
+                [ASK_SET] = on_set,   [ASK_POD] = on_pod,       [TRY_POD] = on_tried,
+                [EVICT] = on_evicted, [ASK_EVENTS] = on_events, [WATCH] = on_watched};
         struct pod_job *j = userdata;
+        const enum api_outcome outcome = api_retry_judge(&j->retries[j->step], r->status, clock_mono_ms());
+        /* The roll can do without these, and its account may lack their rights. */
+        const bool is_optional = j->step == TRY_POD || j->step == ASK_EVENTS;
 
         if (j->pods->target.login && kube_login_on_status(j->pods->target.login, r->status))
                 again(j, j->step, 0);
-        else if (r->status == 401) /* as after an uninstallation, which deletes the account */
-                end(j, ROLL_HARM, "the request was rejected: %s", r->why.text);
-        else
+        else if (outcome == API_FINAL || is_optional)
                 by_step[j->step](j, r);
+        else if (outcome == API_RETRY)
+                retry(j, r);
+        else
+                give_up(j, "the request was rejected", r->why.text);
 }
 
 /* --- requests --- */
@@ -236,12 +325,19 @@ static int request(struct pod_job *j, struct reason *why)
         if (j->step == ASK_SET)
                 (void)snprintf(path, sizeof(path), "/apis/apps/v1/namespaces/%s/statefulsets/%s",
                                t->namespace, t->set);
+        else if (j->step == TRY_POD)
+                (void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s/pods?dryRun=All", t->namespace);
+        else if (j->step == ASK_EVENTS)
+                (void)snprintf(
+                        path, sizeof(path),
+                        "/api/v1/namespaces/%s/events?fieldSelector=type=Warning,involvedObject.name=%s",
+                        t->namespace, j->pod ? pod_of(j) : t->set);
         else
                 (void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s/pods/%s%s", t->namespace, pod_of(j),
                                j->step == EVICT && !j->deletes ? "/eviction" : "");
-        if (j->step == EVICT) {
-                method = j->deletes ? "DELETE" : "POST";
-                body = eviction(j);
+        if (j->step == EVICT || j->step == TRY_POD) {
+                method = j->step == EVICT && j->deletes ? "DELETE" : "POST";
+                body = j->step == EVICT ? eviction(j) : pod_trial_build(j->set, j->pod);
                 if (!body)
                         return reason_set(why, "out of memory");
         }
@@ -266,13 +362,15 @@ static int on_timer(struct loop *l, void *userdata)
         (void)l;
         if (!j->over && j->step != WATCH && clock_mono_ms() >= j->deadline_ms)
                 end(j, ROLL_FAILED, "%s", "timed out");
+        if (!j->over && j->job == ROLL_JOB_CHECK && j->pods->record->roll.state != ROLL_GOING)
+                end(j, ROLL_NOT_YET, "%s", "");
         if (j->over && j->step == WATCH) {
                 ev->lost(j->id, j->text, ev->userdata);
                 return 0;
         }
         if (j->over) {
                 ev->done(j->id, j->job, j->result, j->text, ev->userdata);
-                if (j->result != ROLL_OK)
+                if (j->result != ROLL_OK || j->job == ROLL_JOB_CHECK)
                         return 0;
                 j->over = false;
                 j->step = WATCH;

@@ -23,7 +23,7 @@ struct roll_options {
         const char *host_command, *restart, *stop, *start, *between, *verdict;
         /* by the pods of a StatefulSet */
         const char *statefulset, *namespace, *kube_server, *kube_token_file, *kube_ca_file;
-        const char *kubeconfig, *context;
+        const char *kubeconfig, *context, *job;
         bool delete, all_pods;
         /* what to do */
         bool dry_run, resume, abort, status, json;

@@ -22,6 +22,7 @@
 struct planning {
         const struct roll_options *o;
         const struct sidecar_config *config;
+        struct roll_record *record;
         struct loop *loop;
         struct roll_watch *watch;
         struct roll_look look;
@@ -248,7 +249,7 @@ static void add_down_brokers(struct planning *p, const struct kube_set *set, con
                 if (id < 0 || id > INT32_MAX || is_registered(p, id))
                         continue;
                 for (int32_t k = 0; k < n_pods; k++)
-                        if (pod_plan_ordinal(&pods[k]) == ordinal)
+                        if (pod_ordinal(pods[k].name) == ordinal)
                                 pod = &pods[k];
                 (void)snprintf(name, sizeof(name), "%.240s-%" PRId32, p->o->statefulset, ordinal);
                 choose_pod(p, (int32_t)id, name, pod, pod_plan_step(set, pod, false, p->o->all_pods));
@@ -282,7 +283,7 @@ static int match_pods(struct planning *p, const struct kube_set *set, const stru
                                       "broker %" PRId32
                                       " is at '%s', outside namespace %s: check --endpoints and --namespace",
                                       p->ids[i], host, pods[k].namespace);
-                id_offset = (int64_t)p->ids[i] - pod_plan_ordinal(&pods[k]);
+                id_offset = (int64_t)p->ids[i] - pod_ordinal(pods[k].name);
                 ids_follow_ordinals &= !p->has_id_offset || id_offset == p->id_offset;
                 p->id_offset = id_offset;
                 p->has_id_offset = true;
@@ -294,7 +295,18 @@ static int match_pods(struct planning *p, const struct kube_set *set, const stru
         return check_coverage(p, set, pods, n_pods);
 }
 
-static int find_pods(const struct roll_options *o, struct kube_set *ret_set, struct kube_pods *ret_pods)
+/* The first revision that a roll reads is its own. */
+static int pin_revision(struct roll_record *record, const struct kube_set *set)
+{
+        if (record->revision[0] && strcmp(record->revision, set->revision) != 0)
+                return refuse(CLI_INCOMPLETE, "the StatefulSet has just changed to revision %s",
+                              set->revision);
+        memcpy(record->revision, set->revision, sizeof(record->revision));
+        return CLI_OK;
+}
+
+static int find_pods(const struct roll_options *o, struct roll_record *record, struct kube_set *ret_set,
+                     struct kube_pods *ret_pods)
 {
         char error[400] = "out of memory";
         cleanup_with(kube_target_done) struct kube_target target = {0};
@@ -302,14 +314,15 @@ static int find_pods(const struct roll_options *o, struct kube_set *ret_set, str
 
         if (r == 0)
                 r = kube_find_pods(&target, ret_set, ret_pods, error);
-        return r < 0 ? refuse(r == -EINVAL ? CLI_USAGE : CLI_UNAVAILABLE, "%s", error) : CLI_OK;
+        return r < 0 ? refuse(r == -EINVAL ? CLI_USAGE : CLI_UNAVAILABLE, "%s", error)
+                     : pin_revision(record, ret_set);
 }
 
 static int choose_pods(struct planning *p)
 {
         cleanup_with(kube_pods_done) struct kube_pods pods = {0};
         struct kube_set set;
-        int r = find_pods(p->o, &set, &pods);
+        int r = find_pods(p->o, p->record, &set, &pods);
 
         if (r != CLI_OK)
                 return r;
@@ -320,15 +333,29 @@ static int choose_pods(struct planning *p)
                               p->o->statefulset);
         /* The roll would wait for the return of a broker that is leaving for good. */
         for (int32_t k = 0; k < pods.n; k++)
-                if (!ordinals_contain(set.ordinals, pod_plan_ordinal(&pods.items[k])))
+                if (!ordinals_contain(set.ordinals, pod_ordinal(pods.items[k].name)))
                         return refuse(CLI_INCOMPLETE,
                                       "a scale-down is removing pod %s: retry when it is gone",
                                       pods.items[k].name);
         return match_pods(p, &set, pods.items, pods.n);
 }
 
+int roll_plan_delete_broken(const struct kube_target *t, const struct kube_set *set,
+                            const struct kube_pods *pods, char error[400])
+{
+        for (const struct pod *pod = pods->items; pod < pods->items + pods->n; pod++) {
+                if (!pod_plan_is_broken(pod) || strcmp(pod->revision, set->revision) == 0)
+                        continue;
+                (void)refuse(CLI_OK, "deleting the outdated pod %s, which is not running: %s", pod->name,
+                             pod->stuck);
+                if (kube_delete_pod(t, pod, error) < 0)
+                        return -EIO;
+        }
+        return 0;
+}
+
 /* There may be no controller, or no leader to copy from, until all such pods have been replaced. */
-static int delete_broken_pods(const struct roll_options *o)
+static int delete_broken_pods(const struct roll_options *o, struct roll_record *record)
 {
         cleanup_with(kube_target_done) struct kube_target target = {0};
         cleanup_with(kube_pods_done) struct kube_pods pods = {0};
@@ -336,13 +363,10 @@ static int delete_broken_pods(const struct roll_options *o)
         char error[400];
         int r = kube_target_init(&target, o, error) ?: kube_find_pods(&target, &set, &pods, error);
 
-        for (int32_t k = 0; r == 0 && set.on_delete && k < pods.n; k++) {
-                if (!pod_plan_is_broken(&pods.items[k]) || strcmp(pods.items[k].revision, set.revision) == 0)
-                        continue;
-                (void)refuse(CLI_OK, "deleting the outdated pod %s, which runs no broker: %s",
-                             pods.items[k].name, pods.items[k].stuck);
-                r = kube_delete_pod(&target, &pods.items[k], error);
-        }
+        if (r == 0 && pin_revision(record, &set) != CLI_OK)
+                return CLI_INCOMPLETE;
+        if (r == 0 && set.on_delete)
+                r = roll_plan_delete_broken(&target, &set, &pods, error);
         return r < 0 ? refuse(r == -EINVAL ? CLI_USAGE : CLI_UNAVAILABLE, "%s", error) : CLI_OK;
 }
 
@@ -375,7 +399,7 @@ static int match_phases(const struct roll_options *o, struct roll_record *record
 {
         cleanup_with(kube_pods_done) struct kube_pods pods = {0};
         struct kube_set set;
-        int r = find_pods(o, &set, &pods);
+        int r = find_pods(o, record, &set, &pods);
 
         for (int32_t i = 0; r == CLI_OK && i < record->roll.n; i++) {
                 struct roll_broker *b = &record->roll.brokers[i];
@@ -553,7 +577,8 @@ int roll_plan(const struct roll_options *o, const struct sidecar_config *config,
         if (!p)
                 return refuse(CLI_FAILED, "out of memory");
         p->o = o;
-        r = o->statefulset && o->delete &&!o->dry_run && !o->brokers ? delete_broken_pods(o) : CLI_OK;
+        p->record = record;
+        r = o->statefulset && o->delete &&!o->dry_run && !o->brokers ? delete_broken_pods(o, record) : CLI_OK;
         if (r == CLI_OK)
                 r = look(p, config);
         if (r == CLI_OK)

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/buf.h"
+#include "cli/roll/kube_api.h"
 #include "cli/roll/roll_options.h"
 #include "cli/roll/roll_record.h"
 #include "drain/sidecar_config.h"
@@ -14,6 +15,9 @@ int roll_plan_read_hosts(const char *path, struct buf *ret) must_check;
  * CLI_OK with record->roll.n 0: there is nothing to do. */
 int roll_plan(const struct roll_options *o, const struct sidecar_config *config, struct roll_record *record)
         must_check;
+/* Deletes the outdated pods that cannot start. -EIO and a sentence in @error. */
+int roll_plan_delete_broken(const struct kube_target *t, const struct kube_set *set,
+                            const struct kube_pods *pods, char error[400]) must_check;
 /* Of a roll that is taken up again: read --hosts anew, or correct the phases by the pods. CLI_OK, or an exit
  * status as above. */
 int roll_plan_resume(const struct roll_options *o, struct roll_record *record) must_check;

@@ -25,7 +25,9 @@ struct roll_record {
         int64_t started_real_ms, ended_real_ms;
         struct roll roll;
         struct roll_note notes[ROLL_BROKERS_MAX]; /* of roll.brokers */
-        json_t *options;                          /* as roll_record_keep_options() made them */
+        /* Of the StatefulSet: the only one for which this process removes a pod. Not kept on disk. */
+        char revision[254];
+        json_t *options; /* as roll_record_keep_options() made them */
         /* NULL without a probe. "bootstrap"; "created": the topic to delete; "baseline_us" by broker ID;
          * "groups": the lag of each watched group before the roll; "last": the broker that restarted last;
          * "why" it has stopped the roll. */

@@ -276,7 +276,11 @@ static int on_running(int32_t id, const struct command_process *p, void *userdat
 
 static void on_drain(int32_t id, const struct drain_status *st, void *userdata)
 {
-        drain_status_line(st, detail_of(userdata, id), sizeof(((struct roll_show *)NULL)->details[0]));
+        if (st->why == DRAIN_WHY_REFUSED && drain_phase_is_active(st->state))
+                on_say(id, "waiting: the brokers reject the admin token", userdata);
+        else
+                drain_status_line(st, detail_of(userdata, id),
+                                  sizeof(((struct roll_show *)NULL)->details[0]));
 }
 
 static void on_forecast(const json_t *body, const char *message, void *userdata)
@@ -294,7 +298,10 @@ static void on_forecast(const json_t *body, const char *message, void *userdata)
                 roll_find(&run->record->roll, id)->single = f.single;
         if (!put_detail(run, id, f.why))
                 f.why[0] = '\0'; /* said before */
-        on_done(id, ROLL_JOB_CHECK, f.result, f.why, run);
+        if (f.result != ROLL_OK || !run->setup->options->statefulset)
+                on_done(id, ROLL_JOB_CHECK, f.result, f.why, run);
+        else if (run->backend->ops->begin(run->backend, id, ROLL_JOB_CHECK) < 0)
+                on_done(id, ROLL_JOB_CHECK, ROLL_FAILED, "out of memory", run);
 }
 
 static int check(struct run *run, int32_t id)

@@ -140,7 +140,7 @@ static void another_broker_or_an_unsafe_moment_is_waited_for(void **state)
         assert_true(decide(&(struct controller_result){.http_status = 404, .message = ""}, false).allow);
 }
 
-/* L3: a wrong token does not get better by waiting, and kubectl shows what is wrong at once. */
+/* L3: a missing right does not get better by waiting, but a new token may be on its way. */
 static void a_refusal_for_good_ends_it(void **state)
 {
         struct gate_verdict v =
@@ -148,7 +148,9 @@ static void a_refusal_for_good_ends_it(void **state)
 
         (void)state;
         assert_false(v.allow);
-        assert_int_equal(v.code, 401);
+        assert_int_equal(v.code, 429);
+        assert_int_equal(decide(&(struct controller_result){.http_status = 403, .message = ""}, false).code,
+                         403);
         assert_non_null(strstr(v.message, "needs the token"));
 }
 

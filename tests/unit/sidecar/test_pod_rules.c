@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "kube/api_retry_core.h"
 #include "kube/fate_core.h"
 #include "kube/scale_core.h"
 
@@ -48,8 +49,8 @@ static void only_the_objects_decide_a_pods_fate(void **state)
                  FATE_UNKNOWN},
                 {NULL, "{}", POD("," OWNER), SIBLING, 404, FATE_CLUSTER_ENDS},
                 {NULL, "{}", POD(""), SIBLING, 404, FATE_UNKNOWN},
-                {NULL, NULL, NULL, SIBLING, 401, FATE_MAY_END},
-                {NULL, NULL, NULL, SIBLING, 403, FATE_MAY_END},
+                {NULL, NULL, NULL, SIBLING, 401, FATE_UNKNOWN},
+                {NULL, NULL, NULL, SIBLING, 403, FATE_UNKNOWN},
                 {NULL, NULL, NULL, SIBLING, 500, FATE_UNKNOWN},
                 {NULL, NULL, NULL, SIBLING, 0, FATE_UNKNOWN},
         };
@@ -92,11 +93,43 @@ static void only_a_partial_scale_down_removes_brokers(void **state)
         const struct gate_review down = update(5, 3), up = update(3, 5), stop = update(3, 0);
 
         (void)state;
-        assert_int_equal(scale_removed(&down, "prod/k").first, 3);
-        assert_int_equal(scale_removed(&down, "prod/k").end, 5);
-        assert_int_equal(scale_removed(&down, "prod/other").end, 0);
-        assert_int_equal(scale_removed(&up, "prod/k").end, 0);
-        assert_int_equal(scale_removed(&stop, "prod/k").end, 0);
+        assert_true(scale_removes_brokers(&down, "prod/k"));
+        assert_int_equal(scale_next_removed(&down, -1), 3);
+        assert_int_equal(scale_next_removed(&down, 3), 4);
+        assert_int_equal(scale_next_removed(&down, 4), -1);
+        assert_false(scale_removes_brokers(&down, "prod/other"));
+        assert_false(scale_removes_brokers(&up, "prod/k"));
+        assert_false(scale_removes_brokers(&stop, "prod/k"));
+}
+
+static void the_first_ordinal_decides_which_brokers_are_removed(void **state)
+{
+        json_auto_t *set = parse("{'spec':{'replicas':4,'ordinals':{'start':10}}}");
+        struct gate_review review = update(4, 3);
+
+        (void)state;
+        scale_locate(&review, set);
+        assert_int_equal(scale_next_removed(&review, -1), 13);
+        review.ordinals_after = (struct ordinals){11, 13};
+        assert_int_equal(scale_next_removed(&review, -1), 10);
+        assert_int_equal(scale_next_removed(&review, 10), 13);
+        review.ordinals_after = (struct ordinals){11, 20};
+        assert_true(scale_removes_brokers(&review, "prod/k"));
+}
+
+static void a_rejection_counts_only_after_it_has_lasted(void **state)
+{
+        struct api_retry r = {0};
+
+        (void)state;
+        assert_int_equal(api_retry_judge(&r, 403, 0), API_RETRY);
+        assert_int_equal(api_retry_judge(&r, 401, API_REJECTION_MS - 1), API_RETRY);
+        assert_int_equal(api_retry_judge(&r, 403, API_REJECTION_MS), API_REJECTED);
+        assert_int_equal(api_retry_judge(&r, 404, 40000), API_FINAL);
+        assert_int_equal(api_retry_judge(&r, 429, 50000), API_RETRY);
+        assert_int_equal(api_retry_judge(&r, 503, 60000), API_RETRY);
+        assert_int_equal(api_retry_judge(&r, 0, 70000), API_RETRY);
+        assert_int_equal(api_retry_judge(&r, 403, 200000), API_RETRY);
 }
 
 static void a_scale_down_needs_proof_that_a_broker_has_no_replicas(void **state)
@@ -152,6 +185,8 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(only_the_objects_decide_a_pods_fate),
                 cmocka_unit_test(only_a_partial_scale_down_removes_brokers),
+                cmocka_unit_test(the_first_ordinal_decides_which_brokers_are_removed),
+                cmocka_unit_test(a_rejection_counts_only_after_it_has_lasted),
                 cmocka_unit_test(a_scale_down_needs_proof_that_a_broker_has_no_replicas),
                 cmocka_unit_test(a_crashing_container_reports_its_own_error),
         };
