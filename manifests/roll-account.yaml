@@ -19,6 +19,9 @@ rules:
   - apiGroups: [""]
     resources: [pods/eviction]
     verbs: [create]
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [list]  # to report why a pod is not created
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

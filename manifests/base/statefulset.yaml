@@ -41,6 +41,7 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor  # a node that can run no broker would count as an empty one
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: stepdown

@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/dev: change it there.
-# sources: 5fa721e25ef46239
+# sources: 92f009fd2344a013
 ---
 apiVersion: v1
 automountServiceAccountToken: false

@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/eviction-gate: change it there.
-# sources: 5fa721e25ef46239
+# sources: 92f009fd2344a013
 ---
 apiVersion: v1
 automountServiceAccountToken: false
@@ -312,6 +312,7 @@ spec:
             app.kubernetes.io/component: broker
             app.kubernetes.io/name: stepdown
         maxSkew: 1
+        nodeTaintsPolicy: Honor
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: DoNotSchedule
       - labelSelector:
@@ -457,7 +458,9 @@ webhooks:
   failurePolicy: Fail
   matchConditions:
   - expression: request.name == 'stepdown' && has(object.spec.replicas) && has(oldObject.spec.replicas)
-      && object.spec.replicas > 0 && object.spec.replicas < oldObject.spec.replicas
+      && object.spec.replicas > 0 && (object.spec.replicas < oldObject.spec.replicas
+      || oldObject.spec.replicas > 0 && object.spec.?ordinals.?start.orValue(0) !=
+      oldObject.spec.?ordinals.?start.orValue(0))
     name: removes-some-brokers
   matchPolicy: Equivalent
   name: scale-down.stepdown.internal

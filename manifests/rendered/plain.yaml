@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/plain: change it there.
-# sources: 5fa721e25ef46239
+# sources: 92f009fd2344a013
 ---
 apiVersion: v1
 automountServiceAccountToken: false
@@ -262,6 +262,7 @@ spec:
             app.kubernetes.io/component: broker
             app.kubernetes.io/name: stepdown
         maxSkew: 1
+        nodeTaintsPolicy: Honor
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: DoNotSchedule
       - labelSelector:

@@ -114,14 +114,14 @@ class Pods:
 
 
 class ControlPlane:
-    def __init__(self, directory, build, service_accounts=False, nodes=1):
+    def __init__(self, directory, build, service_accounts=False, nodes=1, dns_cache_s=5):
         """@service_accounts: each controller has its own, as in kubeadm's and managed clusters."""
         self.dir, self.build, self.service_accounts = Path(directory), Path(build), service_accounts
         self.bin = Path(os.environ["KUBE_BIN_DIR"]).resolve()
         self.inside, self.machine = None, contextlib.ExitStack()
         # Each node has its own kubelet, containerd and directory. They share the bridge and its address.
         self.nodes = {f"node-{i + 1}": self.dir / f"n{i + 1}" if i else self.dir for i in range(nodes)}
-        self.kubelets = {}
+        self.kubelets, self.dns_cache_s = {}, dns_cache_s
         self.logs = self.dir / "logs"
 
     # --- running things inside ---
@@ -207,7 +207,7 @@ class ControlPlane:
         self.import_image("localhost/pause:1", ["/bin/sleep"], ["/bin/sleep", "infinity"])
         for port, node in enumerate(self.nodes, 10350):
             self.start_kubelet(node, port)
-        self.spawn("names", "/usr/bin/python3", Path(__file__).parent / "name_server.py", NODE_ADDRESS, SERVER, "admin-token", self.dir / "certs" / "apiserver.crt")
+        self.spawn("names", "/usr/bin/python3", Path(__file__).parent / "name_server.py", NODE_ADDRESS, SERVER, "admin-token", self.dir / "certs" / "apiserver.crt", self.dns_cache_s)
         (self.dir / "resolv.conf").write_text(f"nameserver {NODE_ADDRESS}\noptions timeout:1 attempts:5\n")
         self.run("mount", "--bind", self.dir / "resolv.conf", os.path.realpath("/etc/resolv.conf"))
 

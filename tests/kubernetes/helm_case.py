@@ -25,13 +25,14 @@ def host(namespace, broker):
 @unittest.skipUnless(shutil.which("helm"), "helm is not on PATH: run tests/support/setup kubernetes")
 class HelmCase(unittest.TestCase):
     storage_class = ""
+    dns_cache_s = 30
 
     @classmethod
     def setUpClass(cls):
         cls.dir = Path(tempfile.mkdtemp(prefix="stepdown-test-"))
         if not os.environ.get("STEPDOWN_KEEP"):
             cls.addClassCleanup(shutil.rmtree, cls.dir, ignore_errors=True)
-        cls.plane = ControlPlane(cls.dir / "k", c.find_build())
+        cls.plane = ControlPlane(cls.dir / "k", c.find_build(), dns_cache_s=cls.dns_cache_s)
         cls.addClassCleanup(cls.plane.down)
         cls.plane.up()
         cls.env = {
@@ -86,8 +87,9 @@ class HelmCase(unittest.TestCase):
                     },
                 }
             )
-        (self.dir / "volumes.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": volumes}))
-        self.plane.kubectl("apply", "-f", self.dir / "volumes.json")
+        path = self.dir / f"volumes-{namespace}.json"
+        path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": volumes}))
+        self.plane.kubectl("apply", "-f", path)
 
     def helm(self, subcommand, namespace, values, check=True):
         path = self.dir / f"values-{namespace}.json"

@@ -1,10 +1,10 @@
 #!/usr/bin/python3
 """The names of a test cluster's pods: a DNS server that asks the API server. It is no CoreDNS.
 
-    name_server.py ADDRESS API TOKEN CA
+    name_server.py ADDRESS API TOKEN CA SECONDS
 
 It knows A records of pods behind headless Services (POD.SERVICE.NAMESPACE.svc…, SERVICE…), ready or not, and "zookeeper", which is
-ADDRESS itself. Any other name does not exist.
+ADDRESS itself. Any other name does not exist. Addresses are cached for SECONDS, as in most clusters.
 """
 
 import functools
@@ -42,13 +42,27 @@ def addresses(name, own, items):
     ] or None
 
 
-def answer(query, own, items):
+def cached(find, seconds):
+    entries = {}
+
+    def lookup(name):
+        name = name.removesuffix(".cluster.local")
+        expiry, found = entries.get(name, (0, None))
+        if not found or time.monotonic() >= expiry:
+            found = find(name)
+            entries[name] = time.monotonic() + seconds, found
+        return found
+
+    return lookup
+
+
+def answer(query, lookup):
     at, labels = 12, []
     while query[at]:
         labels.append(query[at + 1 : at + 1 + query[at]].decode())
         at += 1 + query[at]
     question = query[12 : at + 5]
-    found = addresses(".".join(labels), own, items)
+    found = lookup(".".join(labels))
     wanted = found if found and struct.unpack(">H", query[at + 1 : at + 3])[0] == 1 else []
     code = 0 if found is not None else 3
     head = query[:2] + struct.pack(">HHHHH", 0x8580 | code, 1, len(wanted), 0, 0)
@@ -56,14 +70,16 @@ def answer(query, own, items):
 
 
 def main():
-    own, api, token, ca = sys.argv[1:]
+    own, api, token, ca, seconds = sys.argv[1:]
     context = ssl.create_default_context(cafile=ca)
+    lookup = cached(lambda name: addresses(
+        name, own, lambda path: objects(api, token, context, path, int(time.monotonic()))), int(seconds))
     s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     s.bind((own, 53))
     while True:
         query, peer = s.recvfrom(4096)
         try:
-            s.sendto(answer(query, own, lambda path: objects(api, token, context, path, int(time.monotonic()))), peer)
+            s.sendto(answer(query, lookup), peer)
         except (OSError, IndexError, struct.error, ValueError) as e:
             print(f"name_server: {e}", flush=True)  # who asked asks again
 

@@ -1,5 +1,7 @@
 """One release of the packaged chart per test, on a real Kubernetes, with images that are packed from the build."""
 
+import base64
+import concurrent.futures
 import json
 import re
 import shutil
@@ -31,7 +33,7 @@ class ReleaseCase(HelmCase):
 
     @classmethod
     def import_images(cls):
-        cls.import_programs(cls.plane.build, COMMON["image"])
+        cls.import_broker()
         cls.plane.ctr("images", "tag", COMMON["image"], "localhost/stepdown:next")
         cls.plane.run("helm", "package", MANIFESTS / "helm/stepdown", "--destination", cls.dir, env=cls.env)
         cls.chart = next(cls.dir.glob("stepdown-*.tgz"))
@@ -39,6 +41,10 @@ class ReleaseCase(HelmCase):
             "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "kubernetes.io/no-provisioner",
             "allowVolumeExpansion": True, "metadata": {
                 "name": cls.storage_class, "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}}))
+
+    @classmethod
+    def import_broker(cls):
+        cls.import_programs(cls.plane.build, COMMON["image"])
 
     @classmethod
     def import_programs(cls, build, image):
@@ -96,9 +102,37 @@ class ReleaseCase(HelmCase):
     def run_helm(self, *args, check=True):
         return self.plane.run("helm", "-n", self.namespace, *args, env=self.env, check=check)
 
+    def values_file(self, values):
+        return self.write(f"{self.namespace}/values.json", values)
+
+    def put(self, kind, name, **members):
+        self.kubectl("apply", "-f", self.write(f"{self.namespace}/object.json", {
+            "apiVersion": "v1", "kind": kind, "metadata": {"name": name}, **members}))
+
+    def put_secret(self, name, data):
+        self.put("Secret", name, data={key: base64.b64encode(text.encode()).decode() for key, text in data.items()})
+
+    def apply_rendered(self, values, chart=None):
+        """Returns the roll's Job, if there is one."""
+        path = self.dir / self.namespace / "rendered.yaml"
+        path.write_text(self.run_helm("template", "stepdown", chart or self.chart, "-f",
+                                      self.values_file(values)).stdout)
+        applied = self.kubectl("apply", "-f", path, "-o", "name").stdout.split()
+        return next((name for name in applied if "stepdown-roll-" in name), None)
+
+    def wait_job(self, job, outcome="complete"):
+        """Returns its log. A Job that has succeeded expires, so both commands watch it."""
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            ended = pool.submit(self.kubectl, "wait", job, f"--for=condition={outcome}", "--timeout=900s")
+            log = c.wait_for("the Job's pod has run", lambda: self.kubectl("logs", "-f", job, check=False).stdout,
+                             900, 1)
+            self.note(log)
+            ended.result()
+        return log
+
     def install(self, chart=None, **values):
         self.values |= values
-        self.run_helm("install", "stepdown", chart or self.chart, "-f", self.write("values.json", self.values))
+        self.run_helm("install", "stepdown", chart or self.chart, "-f", self.values_file(self.values))
         self.wait_brokers(self.values.get("replicas", 3))
         self.note("installed")
 
@@ -107,8 +141,8 @@ class ReleaseCase(HelmCase):
         values = self.values | values
         if check:
             self.values = values
-        return self.run_helm("upgrade", "stepdown", self.chart, "-f", self.write("values.json", values), *options,
-                             check=check)
+        return self.run_helm("upgrade", "stepdown", self.chart, "-f", self.values_file(values), "--timeout=15m",
+                             *options, check=check)
 
     def brokers(self):
         return {p["metadata"]["name"]: p for p in self.plane.get("pods", "-n", self.namespace, "-l", BROKERS)["items"]}
@@ -147,12 +181,12 @@ class ReleaseCase(HelmCase):
     def signal(self, name, number):
         self.plane.ctr("tasks", "kill", "--signal", number, self.container(name))
 
-    def start_loads(self, **options):
+    def start_loads(self, rate=200, **options):
         """One producer with acks=all and one with acks=1. Both read their records back."""
         loads = []
         for acks in ("all", "1"):
             self.stepdown("topics", "create", f"acks-{acks}", "--partitions", 6, "--replication-factor", 3)
-            loads.append(self.enterContext(Load(self.client, f"acks-{acks}", 6, rate=200, acks=acks, **options)))
+            loads.append(self.enterContext(Load(self.client, f"acks-{acks}", 6, rate=rate, acks=acks, **options)))
         return loads
 
     def assert_no_loss(self, loads, writes_may_fail=False):

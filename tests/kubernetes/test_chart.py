@@ -3,7 +3,9 @@
 import json
 import shutil
 import subprocess
+import tempfile
 import unittest
+from pathlib import Path
 
 import yaml
 
@@ -185,6 +187,33 @@ class Chart(unittest.TestCase):
                             if extra["extraEnv"][0] in x["env"] and extra["extraVolumeMounts"][0] in x["volumeMounts"]]
         self.assertCountEqual(readers, ["broker", "sidecar", "roll"])
 
+    def test_a_key_that_the_chart_also_sets_is_accepted_if_it_takes_effect(self):
+        pod = self.pod({"config": {"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512",
+                                   "inter.broker.listener.name": "SASL_SSL"}})
+        self.assertIn({"name": "STEPDOWN_SASL_ENABLED_MECHANISMS", "value": "PLAIN,SCRAM-SHA-512"},
+                      pod["spec"]["containers"][0]["env"])
+
+    def test_a_parent_chart_sets_labels_annotations_and_resources_everywhere(self):
+        limits = {"limits": {"cpu": "3"}}
+        parent = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copytree(CHART, parent / "charts/stepdown")
+        (parent / "Chart.yaml").write_text(json.dumps({"apiVersion": "v2", "name": "parent", "version": "1.0.0"}))
+        (parent / "values.yaml").write_text(json.dumps({"stepdown": EVERYTHING | {
+            "enabled": True, "commonLabels": {"team": "a"}, "serviceAccount": {"annotations": {"role": "b"}},
+            "resources": limits, "sidecarResources": limits, "roll": {"resources": limits},
+            "zookeeper": {"image": "z", "resources": limits}}}))
+        cpus = []
+        for d in filter(None, yaml.safe_load_all(subprocess.check_output(["helm", "template", parent]))):
+            self.assertEqual(d["metadata"]["labels"]["team"], "a")
+            if d["kind"] == "ServiceAccount":
+                self.assertEqual(d["metadata"]["annotations"], {"role": "b"})
+            if pod := d.get("spec", {}).get("template"):
+                self.assertEqual(pod["metadata"]["labels"]["team"], "a")
+                self.assertNotIn("team", str(d["spec"].get("selector")))
+                cpus += [x["resources"]["limits"]["cpu"]
+                         for x in pod["spec"]["containers"] + pod["spec"].get("initContainers", [])]
+        self.assertEqual(cpus, ["3"] * 7)
+
     def test_bad_values_are_explained(self):
         for values, message in (
             ({"image": ""}, "--set image="),
@@ -193,6 +222,10 @@ class Chart(unittest.TestCase):
             ({"replicas": "three"}, "replicas"),
             ({"replicas": 2}, "default.replication.factor in config exceeds replicas (2)"),
             ({"config": {"listeners": "SSL://:1"}}, "use tls, sasl and external"),
+            ({"racks": {"nodeLabel": "a"}, "config": {"broker.rack": "b"}}, "derives broker.rack"),
+            ({"tls": {"secretName": "a"}, "config": {"ssl.key.location": "/b"}}, "derives ssl.key.location"),
+            ({"sidecarConfig": {"stop.timeout": "1h"}}, "remove it from sidecarConfig"),
+            ({"sasl": {"secretName": "a"}, "config": {"sasl.enabled.mechanisms": "PLAIN"}}, "with SCRAM-SHA-512"),
             ({"external": {"serviceType": "Nodeport"}}, "LoadBalancer"),
             ({"roll": {"automatik": True}}, "automatik"),
             ({"affinity": {"nodeAfinity": {}}}, "nodeAfinity"),

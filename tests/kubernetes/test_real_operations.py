@@ -46,6 +46,17 @@ class Shutdowns(ReleaseCase):
         self.install()
         self.assert_no_loss(loads, writes_may_fail=True)
 
+    def test_uninstalling_is_a_shutdown_even_with_a_broker_down(self):
+        self.install()
+        self.stepdown("topics", "create", "orders", "--partitions", 3, "--replication-factor", 3)
+        for change, broker in (("scale", "--replicas=2"), 2), (("patch", '-p={"spec":{"ordinals":{"start":1}}}'), 0):
+            self.assertIn(f"decommission {broker}", self.kubectl(*change, "statefulset/stepdown", check=False).stderr)
+        self.put("ResourceQuota", "no-brokers", spec={"hard": {"limits.memory": "1500Mi"}})
+        self.kubectl("delete", "pod", "stepdown-2")
+        self.run_helm("uninstall", "stepdown")
+        self.wait_until_gone("uninstallation without broker 2")
+        self.assertEqual([stop["verdict"] for stop in self.stops(2)], ["cluster-stop"] * 2)
+
     def test_deleting_the_namespace_with_its_zookeeper_loses_nothing(self):
         self.import_zookeeper()
         self.install(**OWN_ZOOKEEPER)
@@ -110,7 +121,8 @@ class Platform(ReleaseCase):
         manual = (c.ROOT / "docs/operating/kubernetes-upgrades.md").read_text(encoding="utf-8")
         script = re.search(r"## Larger volumes.*?```sh\n(.*?)```", manual, re.S)[1]
         self.plane.run("sh", "-ec", script.replace("streams", self.namespace).replace(
-            "manifests/helm/stepdown", str(self.chart)), env=self.env)
+            "manifests/helm/stepdown", str(self.chart)).replace(
+            "values.yaml", str(self.values_file(self.values | {"storage": {"size": "200Gi"}}))), env=self.env)
 
         claims = self.plane.get("pvc", "-n", self.namespace)["items"]
         claims += self.plane.get("statefulset", "stepdown", "-n", self.namespace)["spec"]["volumeClaimTemplates"]
@@ -159,6 +171,21 @@ class Secured(ReleaseCase):
         if r.returncode != 0:
             self.assertRegex(r.stderr, "(?i)authentication")
         return r.returncode == 0
+
+    def test_shared_credentials_change_only_while_the_cluster_is_stopped(self):
+        self.put_secret("users", {"broker": "one"})
+        self.put_secret("digest", {"digest": 'kafka:t"w\\o'})
+        self.install(replicas=2, sasl={"secretName": "users"},
+                     zookeeper=self.values["zookeeper"] | {"secretName": "digest"},
+                     config={"zookeeper.set.acl": True, "default.replication.factor": 2})
+        self.stepdown("topics", "create", "orders", "--partitions", 2, "--replication-factor", 2)
+        self.put_secret("users", {"broker": "three $(four)"})
+        self.put_secret("digest", {"digest": "kafka:in-no-acl"})
+        for replicas in (0, 2):
+            self.kubectl("scale", "statefulset/stepdown", f"--replicas={replicas}")
+            self.wait_brokers(replicas)
+        in_use = self.in_broker(self.namespace, "sh", "-c", 'echo "$BROKER_PASSWORD"; cat /run/stepdown-sidecar/digest')
+        self.assertEqual(in_use.splitlines(), ["three $(four)", 'kafka:t"w\\o'])
 
     def test_every_secret_together(self):
         certificate, key = self.dir / "tls.crt", self.dir / "tls.key"

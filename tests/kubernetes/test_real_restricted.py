@@ -119,7 +119,7 @@ class Restricted(unittest.TestCase):
         self.assertEqual(r.returncode, 0, self.plane.kubectl("describe", "pod,statefulset").stdout)
 
         self.plane.kubectl("scale", "statefulset/stepdown", "--replicas=0")
-        c.wait_for("the pod is deleted", lambda: not self.plane.get("pods")["items"], 180, 1)
+        c.wait_for("the pod is deleted", lambda: "stepdown-0" not in self.plane.kubectl("get", "pods").stdout, 180, 1)
         record = volume / "last-stop.json"
         self.assertEqual((record.stat().st_uid, json.loads(record.read_text())["unprotected"]), (ASSIGNED_ID, None))
 

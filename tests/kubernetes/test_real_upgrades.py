@@ -39,6 +39,8 @@ class UpgradeCase(ReleaseCase):
 
 
 class UpgradeAndDeletion(UpgradeCase):
+    dns_cache_s = 2  # CI has no time for more
+
     def test_an_upgrade_and_the_deletion_of_all_pods_take_turns(self):
         self.install()
         loads = self.start_loads()
@@ -168,7 +170,7 @@ class Interruptions(UpgradeCase):
 
     def test_an_upgrade_repairs_a_release_that_never_started(self):
         self.run_helm("install", "stepdown", self.chart, "-f",
-                      self.write("values.json", self.values | {"extraEnv": FAILS_AT_RUN_TIME}))
+                      self.values_file(self.values | {"extraEnv": FAILS_AT_RUN_TIME}))
         c.wait_for("the pods exist", lambda: len(self.brokers()) == 3, 60, 1)
         self.upgrade()
         self.assert_up_to_date()
@@ -189,14 +191,8 @@ class Rendered(UpgradeCase):
     def apply(self, chart=None, outcome="complete", **values):
         """Returns the log of the roll, once it has ended."""
         self.values |= values | {"evictionGate": {"enabled": False}}
-        rendered = self.run_helm("template", "stepdown", chart or self.chart, "-f",
-                                 self.write("values.json", self.values)).stdout
-        (self.dir / "rendered.yaml").write_text(rendered)
-        applied = self.kubectl("apply", "-f", self.dir / "rendered.yaml", "-o", "name").stdout.split()
-        for job in (name for name in applied if "stepdown-roll-" in name):
-            self.kubectl("wait", job, f"--for=condition={outcome}", "--timeout=400s")
-            return self.kubectl("logs", job).stdout
-        return ""
+        job = self.apply_rendered(self.values, chart)
+        return self.wait_job(job, outcome) if job else ""
 
     def test_rendered_manifests_of_a_new_release_roll(self):
         self.apply()
@@ -273,6 +269,38 @@ class Rendered(UpgradeCase):
         self.signal("stepdown-1", "SIGKILL")
         c.wait_for("the container is back with its own settings", lambda: is_ready(pod := self.brokers()["stepdown-1"])
                    and pod["status"]["containerStatuses"][0]["restartCount"] == 1, 120, 1)
+
+
+class FromChart05(UpgradeCase):
+    def test_unchanged_values_upgrade_a_release_with_secrets(self):
+        archive = subprocess.check_output(["git", "-C", c.ROOT, "archive", release.SIXTH, "manifests/helm/stepdown"])
+        subprocess.run(["tar", "-x", "-C", self.client.dir], input=archive, check=True)
+        self.import_programs(release.build(release.SIXTH), "localhost/stepdown:sixth")
+        self.put_secret("users", {"broker": "one"})
+        self.put_secret("shared", {"token": "two", "digest": "kafka:three"})
+        self.install(self.client.dir / "manifests/helm/stepdown", image="localhost/stepdown:sixth",
+                     sasl={"secretName": "users"}, admin={"secretName": "shared"}, config={"zookeeper.set.acl": True},
+                     zookeeper=self.values["zookeeper"] | {"secretName": "shared"})
+        self.stepdown("topics", "create", "orders", "--partitions", 3, "--replication-factor", 3)
+        before = self.uids()
+        self.run_helm("upgrade", "stepdown", self.chart, "--reuse-values", "--timeout=15m")
+        self.assertFalse(before & self.uids())
+        self.assert_drained()
+        self.roll_by(image="localhost/stepdown:next")
+
+
+class Quotas(UpgradeCase):
+    def test_a_pod_that_would_be_rejected_fails_the_roll_with_the_reason(self):
+        self.install()
+        before, larger = self.uids(), {"limits": {"memory": "1Gi"}, "requests": {"cpu": "10m", "memory": "64Mi"}}
+        self.put("ResourceQuota", "team", spec={"hard": {"limits.memory": "2Gi"}})
+        self.assertRegex(self.upgrade(check=False, resources=larger).stderr, "would not admit .* exceeded quota")
+        self.assertEqual(self.uids(), before)
+        self.assertRegex(self.upgrade(check=False, resources=larger, roll={"checkAdmission": False}).stderr,
+                         "does not create the new pod: FailedCreate: .* exceeded quota")
+        self.upgrade()
+        self.wait_brokers(3)
+        self.assertEqual(len(before & self.uids()), 2)
 
 
 if __name__ == "__main__":

@@ -124,9 +124,10 @@ COVERAGE = {
     "units/portable/* units/debian/stepdown.prerm": ["portable"],
     "units/release/* units/portable/stub manifests/emulate": ["release"],
     ".github/*": ["workflow"],
+    "sidecar/io/* sidecar/kube/api_* sidecar/cli/roll/*kube* broker/http/http_*": jobs("kubernetes", "rejections"),
     "manifests/*": ["kubernetes"],
     "manifests/helm/stepdown-gate/* sidecar/kube/*": ["kubernetes-drain", "kubernetes-compare"],
-    "manifests/helm/stepdown/* sidecar/kube/fate_* sidecar/cli/drain/pod_* sidecar/cli/roll/pod_*": [
+    "manifests/helm/stepdown/* sidecar/kube/fate_* sidecar/cli/drain/pod_* sidecar/cli/roll/pod_* */roll_job*": [
         "kubernetes-upgrade"],
     "manifests/helm/* docs/monitoring/*": ["kubernetes-chart"],
     "*.md docs/*": ["docs", "model/test_model"],

@@ -65,7 +65,7 @@ CHARTS = ("test_chart", "test_gate_chart")
 REAL_KUBERNETES = (
     "test_real", "test_real_comparison", "test_real_drain", "test_real_gate", "test_real_gate_release",
     "test_real_helm", "test_real_kafka", "test_real_recovery", "test_real_restricted", "test_roll",
-    "test_real_gate_records", "test_real_operations", "test_real_upgrades",
+    "test_real_gate_records", "test_real_operations", "test_real_second_day", "test_real_upgrades",
 )
 
 # Tests that only --all runs, in the stage end-to-end-rest, because CI has no time for them. Each area keeps
@@ -333,7 +333,7 @@ def kubernetes_stages():
     """Without the programs, the stages of CI skip their tests."""
     programs = Path(os.environ.get("KUBE_BIN_DIR") or ROOT / "build/kubernetes").absolute()
     env = {"KUBE_BIN_DIR": str(programs), "PATH": f"{os.environ['PATH']}:{programs}",
-           "PYTHONPATH": f"{ROOT}/tests/support:{ROOT}/tests/upgrade"}
+           "PYTHONPATH": f"{ROOT}/tests/support:{ROOT}/tests/upgrade:{ROOT}/tests/faults"}
     # One test of the manifests needs kubectl.
     real = {job.name: job for job in python("kubernetes", [*REAL_KUBERNETES, "test_manifests"], env=env,
                                             in_memory=False)}

@@ -60,7 +60,9 @@ webhooks:
       - name: removes-some-brokers
         expression: >-
           request.name == 'stepdown' && has(object.spec.replicas) && has(oldObject.spec.replicas) &&
-          object.spec.replicas > 0 && object.spec.replicas < oldObject.spec.replicas
+          object.spec.replicas > 0 && (object.spec.replicas < oldObject.spec.replicas ||
+          oldObject.spec.replicas > 0 &&
+          object.spec.?ordinals.?start.orValue(0) != oldObject.spec.?ordinals.?start.orValue(0))
     clientConfig:
       service:
         name: stepdown-gate

@@ -27,6 +27,9 @@ spec:
             - name: gate-certificate
               mountPath: /etc/stepdown-gate
               readOnly: true
+            - name: api-token  # `kubectl scale` does not tell the gate the first ordinal
+              mountPath: /var/run/secrets/kubernetes.io/serviceaccount
+              readOnly: true
       volumes:
         - name: gate-certificate
           secret:

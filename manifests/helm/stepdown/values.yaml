@@ -6,10 +6,21 @@ imagePullSecrets: []  # [{name: registry}]
 
 replicas: 3
 
+commonLabels: {}  # of every object and pod, but not of the claims
+serviceAccount:
+  annotations: {}  # of the brokers' account and of the Jobs'
+
 roll:
   # Replace the outdated pods after each upgrade and rollback. Unset: true, except in a release from chart 0.4 or earlier.
   automatic: null
   args: []  # further options of `stepdown roll`, such as [--pause, 1min]
+  # Test each new pod with a dry run before the old one stops. For this, the Job gets permission to create pods.
+  checkAdmission: true
+  # The Job fails after this time, even if its pod has never started. Unset: one hour per broker.
+  deadlineSeconds: null
+  resources:  # of the pod of each Job
+    requests: {cpu: 10m, memory: 32Mi}
+    limits: {memory: 256Mi}
 
 # Limits a pod's drain and exit together. Keep it within your platform's time limits.
 terminationGracePeriodSeconds: 840
@@ -19,6 +30,11 @@ terminationGracePeriodSeconds: 840
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 2Gi}
+
+# Of each other container in a broker's pod.
+sidecarResources:
+  requests: {cpu: 10m, memory: 16Mi}
+  limits: {memory: 64Mi}
 
 # For larger volumes after the installation, see docs/operating/kubernetes-upgrades.md.
 storage:
@@ -112,7 +128,7 @@ racks:
   # The node label whose value becomes broker.rack, such as topology.kubernetes.io/zone. The pods get permission to read nodes.
   nodeLabel: ""
 
-# Report drains as events of the pod.
+# Report drains and ignored changes of Secrets as events of the pod.
 events: true
 
 evictionGate:

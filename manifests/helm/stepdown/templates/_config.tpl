@@ -1,10 +1,9 @@
-{{/* Six seconds for a release that Helm has installed with them. A list is empty only without a cluster, as in
-`helm template`, which may be an upgrade. */}}
+{{/* Six seconds for a release that Helm has installed with them. `helm template` may be an upgrade. */}}
 {{- define "stepdown.sessionTimeout" -}}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace "stepdown" }}
 {{- if $installed }}
 {{- dig "metadata" "annotations" "stepdown/session-timeout-ms" "" $installed }}
-{{- else if and .Release.IsInstall (lookup "v1" "ServiceAccount" .Release.Namespace "") }}6000
+{{- else if and .Release.IsInstall (include "stepdown.seesCluster" .) }}6000
 {{- end }}
 {{- end }}
 
@@ -106,7 +105,21 @@ stepdown/{{ $name }}: {{ toJson $text }}
 {{- end }}
 {{- end }}
 
-{{/* Follows the variable POD_NAME. */}}
+{{/* What scripts/follow-secrets has adopted. It is missing before the first pod has started. */}}
+{{- define "stepdown.inUseEnv" -}}
+- {name: PASSWORD_IN_USE, valueFrom: {secretKeyRef: {name: stepdown-in-use, key: broker, optional: true}}}
+- {name: DIGEST_IN_USE, valueFrom: {secretKeyRef: {name: stepdown-in-use, key: digest, optional: true}}}
+{{- end }}
+
+{{/* Follows the variable POD_NAMESPACE. */}}
+{{- define "stepdown.gateEnv" -}}
+- {name: STEPDOWN_SIDECAR_GATE_LISTENER, value: ":9443"}
+- {name: STEPDOWN_SIDECAR_GATE_STATEFULSET, value: $(POD_NAMESPACE)/stepdown}
+- {name: STEPDOWN_SIDECAR_GATE_TLS_CERT_FILE, value: /etc/stepdown-gate/tls.crt}
+- {name: STEPDOWN_SIDECAR_GATE_TLS_KEY_FILE, value: /etc/stepdown-gate/tls.key}
+{{- end }}
+
+{{/* Follows the variable POD_NAME, and with SASL also BROKER_PASSWORD. */}}
 {{- define "stepdown.brokerEnv" -}}
 {{- $protocol := include "stepdown.protocol" . }}
 {{- $external := include "stepdown.externalAddress" . -}}
@@ -136,9 +149,8 @@ stepdown/{{ $name }}: {{ toJson $text }}
 {{- /* Their queries then skip sidecar.yaml, and the default deadline would exceed the grace period. */}}
 - {name: STEPDOWN_SIDECAR_DRAIN_DEADLINE, value: {{ get .Values.sidecarConfig "drain.deadline" | default 0 | toJson | trimAll `"` | quote }}}
 {{- end }}
-{{- with .Values.sasl.secretName }}
-- {name: BROKER_PASSWORD, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: broker}}}
-- {name: STEPDOWN_SASL_ENABLED_MECHANISMS, value: "SCRAM-SHA-256,SCRAM-SHA-512"}
+{{- if .Values.sasl.secretName }}
+- {name: STEPDOWN_SASL_ENABLED_MECHANISMS, value: {{ get .Values.config "sasl.enabled.mechanisms" | default "SCRAM-SHA-256,SCRAM-SHA-512" | quote }}}
 - {name: STEPDOWN_SASL_MECHANISM_INTER_BROKER_PROTOCOL, value: SCRAM-SHA-512}
 - name: STEPDOWN_SASL_JAAS_CONFIG
   value: ScramLoginModule required username="broker" password="$(BROKER_PASSWORD)";

@@ -22,7 +22,7 @@ app.kubernetes.io/component: broker
 {{ .Values.external.firstNodePort | default 30094 | int }}
 {{- end }}
 
-{{/* Whether upgrades have a roll Job: "true" or empty. Without a cluster to look at, scripts/run-roll applies the same rule. */}}
+{{/* Whether upgrades have a roll Job: "true" or empty. Without a cluster to look at, the Job applies the same rule. */}}
 {{- define "stepdown.rolls" -}}
 {{- $automatic := (.Values.roll).automatic }}
 {{- if not (kindIs "bool" $automatic) }}
@@ -59,14 +59,75 @@ app.kubernetes.io/component: broker
 {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 {{- end }}
 
-{{- define "stepdown.smallResources" -}}
-{requests: {cpu: 10m, memory: 16Mi}, limits: {memory: 64Mi}}
+{{/* `helm upgrade --reuse-values` from chart 0.5.0 leaves these two unset. */}}
+{{- define "stepdown.sidecarResources" -}}
+{{ .Values.sidecarResources | default (fromYaml "{requests: {cpu: 10m, memory: 16Mi}, limits: {memory: 64Mi}}") | toJson }}
+{{- end }}
+
+{{- define "stepdown.jobResources" -}}
+{{ (.Values.roll).resources | default (fromYaml "{requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 256Mi}}") | toJson }}
+{{- end }}
+
+{{/* The next two continue an object's metadata. */}}
+{{- define "stepdown.commonLabels" }}
+{{- with .Values.commonLabels }}
+  labels: {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{- define "stepdown.accountAnnotations" }}
+{{- with (.Values.serviceAccount).annotations }}
+  annotations: {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{/* Takes the root and maps of labels, of which the first wins. */}}
+{{- define "stepdown.labels" -}}
+{{- $labels := dict }}
+{{- range append (rest .) (first .).Values.commonLabels | compact }}
+{{- $labels = merge $labels . }}
+{{- end }}
+{{- toJson $labels }}
+{{- end }}
+
+{{/* Takes the root and the names of scripts, and joins them as one quoted string. */}}
+{{- define "stepdown.script" -}}
+{{- $text := "" }}
+{{- range rest . }}
+{{- $text = print $text ((first $).Files.Get (print "scripts/" .)) }}
+{{- end }}
+{{- quote $text }}
+{{- end }}
+
+{{/* "true" unless this is `helm template`: even an empty list is an object. */}}
+{{- define "stepdown.seesCluster" -}}
+{{ if lookup "v1" "ServiceAccount" .Release.Namespace "" }}true{{ end }}
+{{- end }}
+
+{{/* The end of the Jobs' names. `kubectl apply` cannot change a Job, so other values or templates need another name. */}}
+{{- define "stepdown.jobSuffix" -}}
+{{ list .Values .Chart.Version (include "stepdown.pod" .) (.Files.Glob "scripts/*").AsConfig | toJson | sha256sum | trunc 8 }}
+{{- end }}
+
+{{/* What the specs of the Jobs' pods share. */}}
+{{- define "stepdown.jobPod" -}}
+restartPolicy: Never
+enableServiceLinks: false
+securityContext: {{ include "stepdown.podSecurity" . }}
+{{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+{{- if $value }}
+{{ $key }}: {{ toJson $value }}
+{{- end }}
+{{- end }}
+{{- with (.Values.affinity).nodeAffinity }}
+affinity: {nodeAffinity: {{ toJson . }}}
+{{- end }}
 {{- end }}
 
 {{/* Takes the `values` of the brokers or of ZooKeeper, their `labels` as YAML, and the `root`. */}}
 {{- define "stepdown.placement" -}}
 {{- $spread := list
-  (dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "DoNotSchedule")
+  (dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "DoNotSchedule" "nodeTaintsPolicy" "Honor")
   (dict "maxSkew" 1 "topologyKey" "topology.kubernetes.io/zone" "whenUnsatisfiable" "ScheduleAnyway") }}
 {{- if kindIs "slice" .values.topologySpreadConstraints }}
 {{- $spread = deepCopy .values.topologySpreadConstraints }}

@@ -3,6 +3,8 @@ kind: ServiceAccount
 metadata:
   name: stepdown
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
+  {{- include "stepdown.accountAnnotations" . }}
 automountServiceAccountToken: false
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -10,18 +12,32 @@ kind: Role
 metadata:
   name: stepdown
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 rules:
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get]}
   - {apiGroups: [""], resources: [namespaces, pods], verbs: [get]}
   {{- if .Values.events }}
   - {apiGroups: [""], resources: [events], verbs: [create]}
   {{- end }}
+{{- if or .Values.sasl.secretName .Values.zookeeper.secretName }}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [stepdown-in-use], verbs: [patch]}
+---
+# The pods store the credentials that they share here.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: stepdown-in-use
+  namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
+{{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: stepdown
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: stepdown}
 subjects:
   - {kind: ServiceAccount, name: stepdown, namespace: {{ quote .Release.Namespace }}}
@@ -31,6 +47,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: stepdown-racks-{{ .Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 rules:
   - {apiGroups: [""], resources: [nodes], verbs: [get]}
 ---
@@ -38,6 +55,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: stepdown-racks-{{ .Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: stepdown-racks-{{ .Release.Namespace }}}
 subjects:
   - {kind: ServiceAccount, name: stepdown, namespace: {{ quote .Release.Namespace }}}

@@ -11,6 +11,7 @@ kind: ConfigMap
 metadata:
   name: stepdown
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
   {{- with include "stepdown.sessionTimeout" . }}
   annotations: {stepdown/session-timeout-ms: {{ quote . }}}
   {{- end }}

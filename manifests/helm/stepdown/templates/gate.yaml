@@ -15,6 +15,7 @@ kind: Secret
 metadata:
   name: stepdown-gate
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 type: kubernetes.io/tls
 data: {{ toJson $data }}
 ---
@@ -24,6 +25,7 @@ kind: Service
 metadata:
   name: stepdown-gate
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 spec:
   publishNotReadyAddresses: true
   selector: {{- include "stepdown.brokerLabels" . | nindent 4 }}
@@ -34,6 +36,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
   name: stepdown-eviction-gate-{{ .Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
   {{- with $gate.annotations }}
   annotations: {{ toJson . }}
   {{- end }}
@@ -67,6 +70,8 @@ webhooks:
       - name: removes-some-brokers
         expression: >-
           request.name == 'stepdown' && has(object.spec.replicas) && has(oldObject.spec.replicas) &&
-          object.spec.replicas > 0 && object.spec.replicas < oldObject.spec.replicas
+          object.spec.replicas > 0 && (object.spec.replicas < oldObject.spec.replicas ||
+          oldObject.spec.replicas > 0 &&
+          object.spec.?ordinals.?start.orValue(0) != oldObject.spec.?ordinals.?start.orValue(0))
     clientConfig: *client
 {{- end }}

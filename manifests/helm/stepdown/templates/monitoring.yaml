@@ -5,7 +5,7 @@ kind: PodMonitor
 metadata:
   name: stepdown
   namespace: {{ quote $.Release.Namespace }}
-  labels: {{ toJson .Values.monitoring.labels }}
+  labels: {{ include "stepdown.labels" (list $ $.Values.monitoring.labels) }}
 spec:
   selector:
     matchLabels: {{- include "stepdown.brokerLabels" . | nindent 6 }}
@@ -21,7 +21,7 @@ kind: PrometheusRule
 metadata:
   name: stepdown
   namespace: {{ quote $.Release.Namespace }}
-  labels: {{ toJson $.Values.monitoring.labels }}
+  labels: {{ include "stepdown.labels" (list $ $.Values.monitoring.labels) }}
 spec:
   groups: {{- toYaml $groups | nindent 4 }}
 {{- end }}

@@ -25,6 +25,7 @@ kind: NetworkPolicy
 metadata:
   name: stepdown
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 spec:
   podSelector:
     matchLabels: {{- include "stepdown.brokerLabels" . | nindent 6 }}

@@ -4,6 +4,7 @@ kind: Service
 metadata:
   name: stepdown-brokers
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -17,6 +18,7 @@ kind: Service
 metadata:
   name: stepdown-bootstrap
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 spec:
   publishNotReadyAddresses: true
   selector: {{- $labels | nindent 4 }}
@@ -43,6 +45,7 @@ kind: Service
 metadata:
   name: {{ .name }}-external
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
   annotations: {{ merge $annotations $external.annotations | toJson }}
 spec:
   type: {{ $external.serviceType }}

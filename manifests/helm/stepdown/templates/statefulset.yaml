@@ -1,25 +1,19 @@
-{{- /* manifests/base and manifests/components explain the fields that they share with this file. */}}
 {{- $labels := include "stepdown.brokerLabels" . }}
-{{- $protocol := include "stepdown.protocol" . }}
-{{- $external := include "stepdown.externalAddress" . }}
-{{- $annotations := include "stepdown.configAnnotations" . | fromYaml }}
-{{- $_ := set $annotations "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "control,sidecar-state" }}
-{{- /* Settings that no variable can express. */}}
-{{- $prologue := list }}
-{{- if .Values.racks.nodeLabel }}
-{{- $prologue = append $prologue "read -r STEPDOWN_BROKER_RACK </run/stepdown-sidecar/rack; export STEPDOWN_BROKER_RACK" }}
-{{- end }}
-{{- if eq .Values.external.serviceType "NodePort" }}
-{{- $prologue = append $prologue "a=$STEPDOWN_ADVERTISED_LISTENERS; STEPDOWN_ADVERTISED_LISTENERS=${a%:*}:$((${a##*:} + ${POD_NAME##*-}))" }}
-{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: stepdown
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
   annotations:
-    stepdown/protocol: {{ $protocol }}
+    stepdown/protocol: {{ include "stepdown.protocol" . }}
     stepdown/references: {{ include "stepdown.references" . | quote }}
+    stepdown/roll-job: stepdown-roll-{{ include "stepdown.jobSuffix" . }}
+    stepdown/roll-automatic: {{ (.Values.roll).automatic | default false | quote }}
+    stepdown/roll-resources: {{ include "stepdown.jobResources" . | quote }}
+    {{- if not .Values.zookeeper.connect }}
+    stepdown/zookeeper: stepdown-zookeeper
+    {{- end }}
 spec:
   serviceName: stepdown-brokers
   replicas: {{ .Values.replicas }}
@@ -28,178 +22,7 @@ spec:
   updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {{- $labels | nindent 6 }}
-  template:
-    metadata:
-      labels: {{ merge (fromYaml $labels) (.Values.podLabels | default dict) | toJson }}
-      annotations: {{- merge $annotations .Values.podAnnotations | toYaml | nindent 8 }}
-    spec:
-      terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
-      serviceAccountName: stepdown
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext: {{- include "stepdown.podSecurity" . | nindent 8 }}
-      {{- include "stepdown.placement" (dict "values" .Values "labels" $labels "root" .) | nindent 6 }}
-      initContainers:
-        {{- if .Values.racks.nodeLabel }}
-        {{- /* The downward API does not expose a node's labels. */}}
-        - name: rack
-          image: {{ quote .Values.image }}
-          command: [/bin/bash, -euc, {{ .Files.Get "scripts/read-rack" | quote }}]
-          env:
-            - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
-            - {name: LABEL, value: {{ quote .Values.racks.nodeLabel }}}
-          terminationMessagePolicy: FallbackToLogsOnError
-          securityContext: {{ include "stepdown.containerSecurity" . }}
-          resources: {{ include "stepdown.smallResources" . }}
-          volumeMounts:
-            - {name: api-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
-            - {name: control, mountPath: /run/stepdown-sidecar}
-        {{- end }}
-        {{- if .Values.sasl.secretName }}
-        {{- /* Brokers cannot authenticate to each other until their user is in ZooKeeper. */}}
-        {{- range $name := list "users" "users-watch" }}
-        - name: {{ $name }}
-          image: {{ quote $.Values.image }}
-          command: [/bin/bash, -euc, {{ $.Files.Get "scripts/set-users" | quote }}]
-          {{- if eq $name "users-watch" }}
-          args: [set-users, watch]
-          restartPolicy: Always
-          {{- end }}
-          env:
-            - {name: ZOOKEEPER, value: {{ include "stepdown.zookeeperConnect" $ | quote }}}
-            {{- if $.Values.zookeeper.secretName }}
-            - {name: STEPDOWN_ZOOKEEPER_DIGEST_FILE, value: /etc/stepdown-zookeeper/digest}
-            {{- end }}
-          terminationMessagePolicy: FallbackToLogsOnError
-          securityContext: {{ include "stepdown.containerSecurity" $ }}
-          resources: {{ include "stepdown.smallResources" $ }}
-          volumeMounts:
-            - {name: users, mountPath: /etc/stepdown-users, readOnly: true}
-            {{- if $.Values.zookeeper.secretName }}
-            - {name: zookeeper-digest, mountPath: /etc/stepdown-zookeeper, readOnly: true}
-            {{- end }}
-        {{- end }}
-        {{- end }}
-        - name: sidecar
-          image: {{ quote .Values.image }}
-          restartPolicy: Always
-          command: [/usr/sbin/stepdown-sidecar]
-          env:
-            - {name: STEPDOWN_SIDECAR_BROKER_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - name: STEPDOWN_SIDECAR_STOP_TIMEOUT
-              valueFrom: {fieldRef: {fieldPath: "metadata.annotations['stepdown/stop-timeout']"}}
-            {{- if or .Values.events .Values.evictionGate.enabled }}
-            - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
-            {{- end }}
-            {{- if .Values.events }}
-            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
-            - {name: STEPDOWN_SIDECAR_KUBERNETES_POD, value: $(POD_NAMESPACE)/$(POD_NAME)/$(POD_UID)}
-            {{- end }}
-            {{- if .Values.evictionGate.enabled }}
-            - {name: STEPDOWN_SIDECAR_GATE_LISTENER, value: ":9443"}
-            - {name: STEPDOWN_SIDECAR_GATE_STATEFULSET, value: $(POD_NAMESPACE)/stepdown}
-            - {name: STEPDOWN_SIDECAR_GATE_TLS_CERT_FILE, value: /etc/stepdown-gate/tls.crt}
-            - {name: STEPDOWN_SIDECAR_GATE_TLS_KEY_FILE, value: /etc/stepdown-gate/tls.key}
-            {{- with .Values.evictionGate.leavingTaints }}
-            - {name: STEPDOWN_SIDECAR_GATE_LEAVING_TAINTS, value: {{ join "," . | quote }}}
-            {{- end }}
-            {{- end }}
-            {{- range .Values.extraEnv }}
-            - {{ toJson . }}
-            {{- end }}
-          terminationMessagePolicy: FallbackToLogsOnError
-          ports:
-            - {name: status, containerPort: 9645}
-            {{- if .Values.evictionGate.enabled }}
-            - {name: gate, containerPort: 9443}
-            {{- end }}
-          securityContext: {{ include "stepdown.containerSecurity" . }}
-          resources: {{ include "stepdown.smallResources" . }}
-          volumeMounts:
-            {{- include "stepdown.sidecarMounts" . | nindent 12 }}
-            - {name: control, mountPath: /run/stepdown-sidecar}
-            - {name: sidecar-state, mountPath: /var/lib/stepdown-sidecar}
-            {{- if .Values.events }}
-            - {name: api-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
-            {{- end }}
-            {{- if .Values.evictionGate.enabled }}
-            - {name: gate-certificate, mountPath: /etc/stepdown-gate, readOnly: true}
-            {{- end }}
-      containers:
-        - name: broker
-          image: {{ quote .Values.image }}
-          command:
-            {{- if $prologue }}
-            - /bin/sh
-            - -ec
-            - {{ append $prologue `exec "$0" "$@"` | join "; " | quote }}
-            {{- end }}
-            - /usr/sbin/stepdown-broker
-            - --config
-            - /etc/stepdown/broker.yaml
-          env:
-            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            {{- /* An uninstallation deletes the pods' names while their hooks still need the controller. */}}
-            {{- if not (pick .Values.config "admin.advertised" "admin.tls.cert.file") }}
-            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
-            - {name: STEPDOWN_ADMIN_ADVERTISED, value: "[$(POD_IP)]:9644"}
-            {{- end }}
-            {{- include "stepdown.brokerEnv" . | nindent 12 }}
-            - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
-            - {name: STEPDOWN_SIDECAR_KUBERNETES_POD, value: $(POD_NAMESPACE)/$(POD_NAME)/$(POD_UID)}
-            {{- /* Without a limit, the downward API would report the node's memory. */}}
-            {{- if dig "limits" "memory" "" .Values.resources }}
-            - {name: STEPDOWN_MEMORY_LIMIT_BYTES, valueFrom: {resourceFieldRef: {resource: limits.memory}}}
-            {{- end }}
-          terminationMessagePolicy: FallbackToLogsOnError
-          ports:
-            - {name: kafka, containerPort: 9092}
-            - {name: admin, containerPort: 9644}
-            {{- if $external }}
-            - {name: external, containerPort: 9094}
-            {{- end }}
-          lifecycle:
-            preStop:
-              exec:
-                command: [/usr/libexec/stepdown/prestop, --result-file, /var/lib/stepdown-broker/last-stop.json]
-          startupProbe:
-            httpGet: {port: admin, path: /livez}
-            periodSeconds: 2
-            failureThreshold: 900
-          readinessProbe:
-            httpGet: {port: admin, path: /readyz}
-            periodSeconds: 5
-            timeoutSeconds: 3
-            failureThreshold: 2
-          livenessProbe:
-            httpGet: {port: admin, path: /livez}
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
-            terminationGracePeriodSeconds: 90
-          securityContext: {{ include "stepdown.containerSecurity" . }}
-          resources: {{ toJson .Values.resources }}
-          volumeMounts:
-            {{- include "stepdown.brokerMounts" . | nindent 12 }}
-            - {name: control, mountPath: /run/stepdown-sidecar}
-            - {name: data, mountPath: /var/lib/stepdown-broker}
-            - {name: api-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
-      volumes:
-        {{- include "stepdown.configVolumes" . | nindent 8 }}
-        - {name: control, emptyDir: {medium: Memory, sizeLimit: 1Mi}}
-        - {name: sidecar-state, emptyDir: {sizeLimit: 16Mi}}
-        - name: api-token
-          projected:
-            sources:
-              - serviceAccountToken: {path: token, expirationSeconds: 3600}
-              - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
-        {{- if .Values.evictionGate.enabled }}
-        - {name: gate-certificate, secret: {secretName: {{ .Values.evictionGate.secretName | default "stepdown-gate" | quote }}}}
-        {{- end }}
-        {{- with .Values.sasl.secretName }}
-        - {name: users, secret: {secretName: {{ quote . }}}}
-        {{- end }}
+  template: {{- include "stepdown.pod" . | nindent 4 }}
   volumeClaimTemplates: {{- include "stepdown.claim" .Values.storage | nindent 4 }}
 ---
 apiVersion: policy/v1
@@ -207,6 +30,7 @@ kind: PodDisruptionBudget
 metadata:
   name: stepdown
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 spec:
   {{- /* A budget knows no racks, so only the gate makes a higher number safe. */}}
   maxUnavailable: {{ and .Values.evictionGate.enabled (get .Values.config "drain.slot.max.unavailable") | default 1 | int }}

@@ -4,6 +4,8 @@ kind: ServiceAccount
 metadata:
   name: stepdown-upgrade
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
+  {{- include "stepdown.accountAnnotations" . }}
 automountServiceAccountToken: false
 {{- /* This check precedes the upgrade, so it could not mount a Secret or a ConfigMap that the same upgrade creates. */}}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace "stepdown" | dig "metadata" "annotations" "stepdown/references" "" }}
@@ -16,20 +18,27 @@ kind: Role
 metadata:
   name: stepdown-upgrade
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 rules:
-  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [stepdown], verbs: [get]}
+  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [stepdown, stepdown-zookeeper], verbs: [get]}
   - {apiGroups: [""], resources: [pods], verbs: [get, list, delete]}
+  {{- if ne (toString (.Values.roll).checkAdmission) "false" }}
+  - {apiGroups: [""], resources: [pods], verbs: [create]}  # a dry run needs the same permission
+  {{- end }}
+  - {apiGroups: [""], resources: [events], verbs: [list]}
   - {apiGroups: [""], resources: [services, serviceaccounts], resourceNames: [stepdown-brokers, stepdown-upgrade], verbs: [get]}
-  - {apiGroups: [batch], resources: [jobs], verbs: [list, deletecollection]}
+  - {apiGroups: [batch], resources: [jobs], verbs: [get, list, patch, deletecollection]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: stepdown-upgrade
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: stepdown-upgrade}
 subjects:
   - {kind: ServiceAccount, name: stepdown-upgrade, namespace: {{ quote .Release.Namespace }}}
+{{- end }}
 {{- if .Values.networkPolicy.enabled }}
 ---
 {{- /* For a namespace that denies all other traffic. */}}
@@ -38,6 +47,7 @@ kind: NetworkPolicy
 metadata:
   name: stepdown-upgrade
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 spec:
   podSelector:
     matchLabels: {app.kubernetes.io/name: stepdown-upgrade}
@@ -49,6 +59,7 @@ kind: NetworkPolicy
 metadata:
   name: stepdown-upgrade-admin
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 spec:
   podSelector:
     matchLabels: {{- include "stepdown.brokerLabels" . | nindent 6 }}
@@ -57,24 +68,21 @@ spec:
     - from: [{podSelector: {matchLabels: {app.kubernetes.io/name: stepdown-upgrade}}}]
       ports: [{port: 9644}]
 {{- end }}
-{{- end }}
 
 {{- /* Stopping the cluster is the way out of several faults, so it must depend on no Job. */}}
 {{- range $job := ternary $jobs list (gt (int .Values.replicas) 0) }}
 {{- $rolls := eq $job "roll" }}
-{{- /* `kubectl apply` cannot change a Job, so other values or templates need another name. */}}
-{{- $inputs := list $.Values $.Chart.Version (include (print $.Template.BasePath "/statefulset.yaml") $) ($.Files.Glob "scripts/*").AsConfig }}
-{{- $name := printf "stepdown-%s-%s" $job (toJson $inputs | sha256sum | trunc 8) }}
+{{- $name := printf "stepdown-%s-%s" $job (include "stepdown.jobSuffix" $) }}
+{{- /* Under the brokers' name, their anti-affinity would keep the pod off their nodes. */}}
+{{- $labels := dict "app.kubernetes.io/name" "stepdown-upgrade" "app.kubernetes.io/component" $job }}
+{{- $gateSecret := and $rolls $.Values.evictionGate.enabled $.Values.evictionGate.secretName }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}
   namespace: {{ quote $.Release.Namespace }}
-  labels:
-    app.kubernetes.io/name: stepdown-upgrade
-    app.kubernetes.io/component: {{ $job }}
-    stepdown/job: {{ $name }}
+  labels: {{ include "stepdown.labels" (list $ $labels (dict "stepdown/job" $name)) }}
   annotations:
     helm.sh/hook: {{ ternary "post-upgrade,post-rollback" "pre-upgrade" $rolls }}
     helm.sh/hook-delete-policy: before-hook-creation{{ if not $rolls }},hook-succeeded{{ end }}
@@ -87,45 +95,42 @@ metadata:
 spec:
   {{- if $rolls }}
   backoffLimit: 4
+  activeDeadlineSeconds: {{ ($.Values.roll).deadlineSeconds | default (mul 3600 $.Values.replicas) | int }}
+  {{- /* Otherwise the Job sets this itself, by its result. */}}
+  {{- if include "stepdown.seesCluster" $ }}
   ttlSecondsAfterFinished: 604800
+  {{- end }}
   podFailurePolicy:
     rules:
       - {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
       - {action: FailJob, onExitCodes: {operator: In, values: [64, 80]}}
   {{- else }}
   backoffLimit: 0
+  activeDeadlineSeconds: 600
   ttlSecondsAfterFinished: 3600
   {{- end }}
   template:
     metadata:
-      {{- /* Under the brokers' name, their anti-affinity would keep this pod off their nodes. */}}
-      {{- $labels := dict "app.kubernetes.io/name" "stepdown-upgrade" "app.kubernetes.io/component" $job }}
       {{- $annotations := include "stepdown.configAnnotations" $ | fromYaml }}
       {{- if not $rolls }}
       {{- /* The check needs no network, and a mesh's proxy could keep its pod from ending. */}}
       {{- $_ := set $labels "sidecar.istio.io/inject" "false" }}
       {{- $_ := set $annotations "linkerd.io/inject" "disabled" }}
       {{- end }}
-      labels: {{ merge $labels ($.Values.podLabels | default dict) | toJson }}
+      labels: {{ include "stepdown.labels" (list $ $labels $.Values.podLabels) }}
       annotations: {{ merge $annotations $.Values.podAnnotations | toJson }}
     spec:
-      restartPolicy: Never
+      {{- include "stepdown.jobPod" $ | nindent 6 }}
       serviceAccountName: stepdown-upgrade
       automountServiceAccountToken: {{ $rolls }}
-      enableServiceLinks: false
-      securityContext: {{ include "stepdown.podSecurity" $ }}
-      {{- range $key, $value := pick $.Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
-      {{- if $value }}
-      {{ $key }}: {{ toJson $value }}
-      {{- end }}
-      {{- end }}
-      {{- with ($.Values.affinity).nodeAffinity }}
-      affinity: {nodeAffinity: {{ toJson . }}}
-      {{- end }}
       containers:
         - name: {{ $job }}
           image: {{ quote $.Values.image }}
-          command: [/bin/bash, -euc, {{ print ($.Files.Get "scripts/check-config") (ternary ($.Files.Get "scripts/run-roll") "check_config" $rolls) | quote }}, {{ $job }}]
+          {{- if $rolls }}
+          command: [/bin/bash, -euc, {{ include "stepdown.script" (list $ "call-api" "check-config" "run-roll" "run-old-roll") }}, roll]
+          {{- else }}
+          command: [/bin/bash, -euc, {{ print ($.Files.Get "scripts/check-config") "check_config" | quote }}, check]
+          {{- end }}
           {{- if and $rolls ($.Values.roll).args }}
           args: {{ toJson $.Values.roll.args }}
           {{- end }}
@@ -133,10 +138,23 @@ spec:
             - {name: JOB, value: {{ $name }}}
             - {name: AUTOMATIC, value: {{ ($.Values.roll).automatic | default false | quote }}}
             - {name: POD_NAME, value: stepdown-0}
+            {{- with $.Values.sasl.secretName }}
+            - {name: BROKER_PASSWORD, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: broker}}}
+            {{- include "stepdown.inUseEnv" $ | nindent 12 }}
+            {{- end }}
             {{- include "stepdown.brokerEnv" $ | nindent 12 }}
+            {{- if $gateSecret }}
+            {{- include "stepdown.gateEnv" $ | nindent 12 }}
+            {{- end }}
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: {{ include "stepdown.containerSecurity" $ }}
-          resources: {requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 256Mi}}
+          resources: {{ include "stepdown.jobResources" $ }}
           volumeMounts: {{- include "stepdown.brokerMounts" $ | nindent 12 }}
+            {{- if $gateSecret }}
+            - {name: gate-certificate, mountPath: /etc/stepdown-gate, readOnly: true}
+            {{- end }}
       volumes: {{- include "stepdown.configVolumes" $ | nindent 8 }}
+        {{- with $gateSecret }}
+        - {name: gate-certificate, secret: {secretName: {{ quote . }}}}
+        {{- end }}
 {{- end }}

@@ -6,6 +6,7 @@ kind: ConfigMap
 metadata:
   name: stepdown-zookeeper
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 data:
   zoo.cfg: |
     dataDir=/var/lib/zookeeper
@@ -16,7 +17,6 @@ data:
     maxClientCnxns=0
     admin.enableServer=false
     autopurge.purgeInterval=1
-    # A new pod's own name can still resolve to its previous address.
     quorumListenOnAllIPs=true
     {{- range until 3 }}
     server.{{ add1 . }}=stepdown-zookeeper-{{ . }}.stepdown-zookeeper.{{ $.Release.Namespace }}.svc:2888:3888
@@ -27,6 +27,7 @@ kind: Service
 metadata:
   name: stepdown-zookeeper
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true  # servers need each other's addresses to become ready
@@ -39,6 +40,7 @@ kind: StatefulSet
 metadata:
   name: stepdown-zookeeper
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 spec:
   serviceName: stepdown-zookeeper
   replicas: 3
@@ -48,7 +50,7 @@ spec:
     matchLabels: {{- $labels | nindent 6 }}
   template:
     metadata:
-      labels: {{ merge (fromYaml $labels) ($zookeeper.podLabels | default dict) | toJson }}
+      labels: {{ include "stepdown.labels" (list . (fromYaml $labels) $zookeeper.podLabels) }}
       {{- with $zookeeper.podAnnotations }}
       annotations: {{ toJson . }}
       {{- end }}
@@ -63,11 +65,13 @@ spec:
           command: [/bin/bash, -euc, {{ .Files.Get "scripts/run-zookeeper" | quote }}]
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
           ports:
             - {name: client, containerPort: 2181}
           readinessProbe:  # a member of the quorum: the disruption budget counts ready pods
             exec:
               command: [/bin/bash, -c, "exec 3<>/dev/tcp/127.0.0.1/2181 && echo srvr >&3 && grep -Eq '^Mode: (leader|follower)' <&3"]
+            initialDelaySeconds: 30  # no other server may stop while DNS caches have this one's previous address
             periodSeconds: 5
             timeoutSeconds: 5
           securityContext: {{ include "stepdown.containerSecurity" . }}
@@ -84,6 +88,7 @@ kind: PodDisruptionBudget
 metadata:
   name: stepdown-zookeeper
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 spec:
   maxUnavailable: 1
   selector:
@@ -96,6 +101,7 @@ kind: NetworkPolicy
 metadata:
   name: stepdown-zookeeper
   namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
 spec:
   podSelector:
     matchLabels: {{- $labels | nindent 6 }}
