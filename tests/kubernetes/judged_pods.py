@@ -18,6 +18,11 @@ from witnesses import Witnesses
 TOPIC, USER, PASSWORD = "judged", "witness", "sees-all"
 
 
+def has_started(pod):
+    """Its broker has passed the startup probe. A pod that only crashes has no broker to stop."""
+    return any(container.get("started") for container in pod["status"].get("containerStatuses", ()))
+
+
 class SecureLink(Link):
     def __init__(self, broker):
         super().__init__(broker, timeout=5)
@@ -57,7 +62,7 @@ class JudgedPods(contextlib.ExitStack):
                 broker.address = f"{address}:9092"
             if broker.uid:
                 self.follow_stop(broker, pod["metadata"])
-            elif pod["status"].get("phase") == "Running" and "deletionTimestamp" not in pod["metadata"]:
+            elif has_started(pod):
                 broker.uid = pod["metadata"]["uid"]
             if broker.absence and is_ready(pod):
                 broker.absence.ended, broker.absence = time.monotonic(), None
