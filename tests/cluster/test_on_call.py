@@ -9,6 +9,7 @@ from harness import ClusterCase
 from on_call import OnCall
 from secure_cluster import SecureCluster
 from stock_kafka import metadata
+from zk_client import ZooKeeperClient
 
 
 class OnStepdown(OnCall, ClusterCase):
@@ -51,6 +52,8 @@ class OfflineBroker(ClusterCase):
         self.place("t", [[2]], min_isr=1)
         self.cluster[2].kill(missed=True)
         c.wait_for("t is offline", lambda: metadata(self.cluster[1]).get(("t", 0), {}).get("leader") == -1)
+        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+            zk.delete("/stepdown/deleted/2")  # as for a broker of release 0.5, which a deletion waits for
         where = ("--bootstrap", self.cluster[1].address, "--timeout", "8s")
         self.assertIn("start: -\tend: -\tsize: -", self.cluster.client("topics", "describe", "t", *where).stdout)
         for args, message in ((["consume"], "t-0 has no leader"), (["topics", "delete"], "replicas on broker 2,")):

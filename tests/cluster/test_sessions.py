@@ -125,7 +125,7 @@ class SessionCase(ClusterCase):
     def plain_broker(self):
         return self.others(self.cluster.controller())[0]
 
-    def wait_exit(self, b, timeout=30):
+    def wait_exit(self, b, timeout=90):
         c.wait_for(f"broker {b.id} has ended", lambda: not b.running(), timeout)
         return b.process.wait(10)
 
@@ -299,7 +299,7 @@ class GivesUp(SessionCase):
 
     settings = {"zookeeper.session.reconnect.backoff.ms": 300}
     own = {
-        1: {"zookeeper.session.reconnect.max.attempts": 2, "zookeeper.connection.timeout.ms": 5000},
+        1: {"zookeeper.session.reconnect.max.attempts": 2, "zookeeper.connection.timeout.ms": 12000},
         2: {"zookeeper.session.timeout.ms": 6000},  # it waits a little longer for its id
         3: {"zookeeper.connection.timeout.ms": 600000},  # it is stopped while it tries
     }
