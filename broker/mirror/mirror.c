@@ -156,9 +156,14 @@ static int catch_up(struct mirror *m)
         r = r ?: reader_serve_fetches(m) ?: reader_read_settings(m);
         if (r < 0)
                 loop_timer_arm(m->timer, RETRY_MS, 0);
-        if (m->polled && !loop_timer_armed(m->poll_timer))
-                loop_timer_arm(m->poll_timer, POLL_MS, 0);
         return r;
+}
+
+static void end_work(struct mirror *m)
+{
+        publish(m);
+        if ((m->polled || m->core.has_broken) && !loop_timer_armed(m->poll_timer))
+                loop_timer_arm(m->poll_timer, POLL_MS, 0);
 }
 
 static int run(struct loop *l, void *userdata)
@@ -170,7 +175,7 @@ static int run(struct loop *l, void *userdata)
         if (m->is_stopped)
                 return 0;
         r = catch_up(m);
-        publish(m);
+        end_work(m);
         for (enum feed_kind kind = 0; r == 0 && kind < N_FEEDS; kind++) {
                 struct mirror_feed *f = &m->feeds[kind];
 
@@ -198,6 +203,7 @@ static int on_poll(struct loop *l, void *userdata)
         struct mirror *m = userdata;
 
         (void)l;
+        mirror_core_forget_broken(&m->core);
         return rebuild(m, m->polled);
 }
 
@@ -259,7 +265,7 @@ static void run_sync(void *userdata)
         call->r = call->r ?: reader_sync(m, s->scopes);
         if (call->r == 0 && s->marks_missing)
                 call->r = upkeep_mark_missing(m);
-        publish(m);
+        end_work(m);
         s->version = m->version;
         (void)snprintf(s->why, sizeof(s->why), "%s", zk_admin_error(m->admin));
 }

@@ -74,7 +74,6 @@ struct mirror_node *mirror_core_child(struct mirror_core *c, struct mirror_node 
 
 int mirror_core_init(struct mirror_core *c, int32_t broker)
 {
-        struct mirror_node *brokers;
         char name[12];
 
         *c = (struct mirror_core){.nodes = map_new()};
@@ -84,10 +83,10 @@ int mirror_core_init(struct mirror_core *c, int32_t broker)
                         return -ENOMEM;
         c->assignments = map_get_str(c->nodes, ZNODE_TOPICS);
         c->settings = map_get_str(c->nodes, ZNODE_CONFIG_TOPICS);
-        brokers = map_get_str(c->nodes, ZNODE_CONFIG_BROKERS);
+        c->brokers = map_get_str(c->nodes, ZNODE_CONFIG_BROKERS);
         (void)snprintf(name, sizeof(name), "%d", broker);
-        c->defaults[0] = mirror_core_child(c, brokers, ZNODE_DEFAULT_ENTITY);
-        c->defaults[1] = mirror_core_child(c, brokers, name);
+        c->defaults[0] = mirror_core_child(c, c->brokers, ZNODE_DEFAULT_ENTITY);
+        c->defaults[1] = mirror_core_child(c, c->brokers, name);
         return c->defaults[0] && c->defaults[1] ? 0 : -ENOMEM;
 }
 
@@ -116,12 +115,13 @@ static bool has_only_throttles(const struct znode_config *z)
 static int remember(const struct mirror_core *c, struct mirror_node *n, const char *text)
 {
         cleanup_with(znode_config_done) struct znode_config z = {0};
+        bool is_mark = strncmp(text, MIRROR_MISSING_PREFIX, strlen(MIRROR_MISSING_PREFIX)) == 0;
         char *kept;
         int r;
 
-        if (n->parent != c->settings && !holds_defaults(c, n))
+        if (n->parent != c->settings && n->parent != c->brokers)
                 return 0;
-        if (strncmp(text, MIRROR_MISSING_PREFIX, strlen(MIRROR_MISSING_PREFIX)) == 0)
+        if (is_mark)
                 text += strlen(MIRROR_MISSING_PREFIX);
         r = znode_config_decode(text, strlen(text), &z);
         kept = r == -ENOMEM ? NULL : strdup(r == 0 ? text : n->last_valid ?: "");
@@ -129,21 +129,29 @@ static int remember(const struct mirror_core *c, struct mirror_node *n, const ch
                 return -ENOMEM;
         free(n->last_valid);
         n->last_valid = kept;
+        n->awaits_repair = is_mark || r < 0;
         /* A reassignment leaves such a znode behind, and no topic depends on it. */
-        if (r == 0 && holds_defaults(c, n) && has_only_throttles(&z))
+        if (r == 0 && n->parent == c->brokers && has_only_throttles(&z))
                 free(TAKE_PTR(n->last_valid));
         return 0;
 }
 
 int mirror_core_recall(struct mirror_core *c, const char *path, const char *text)
 {
-        const size_t len = strlen(ZNODE_CONFIG_TOPICS "/");
-        struct mirror_node *n = map_get_str(c->nodes, path);
+        const char *slash = strrchr(path, '/');
+        struct mirror_node *parent = slash ? map_get(c->nodes, path, (size_t)(slash - path)) : NULL, *n;
 
-        if (strncmp(path, ZNODE_CONFIG_TOPICS "/", len) == 0 &&
-            !(n = mirror_core_child(c, c->settings, path + len)))
-                return -ENOMEM;
-        return n ? remember(c, n, text) : 0;
+        if (!parent || (parent != c->settings && parent != c->brokers))
+                return 0;
+        n = mirror_core_child(c, parent, slash + 1);
+        return n ? remember(c, n, text) : -ENOMEM;
+}
+
+bool mirror_core_remembers(const struct mirror_core *c, const char *path)
+{
+        const struct mirror_node *n = map_get_str(c->nodes, path);
+
+        return n && n->last_valid;
 }
 
 bool mirror_node_is_missing(const struct mirror_node *n)
@@ -188,6 +196,13 @@ void mirror_core_forget_all(struct mirror_core *c, unsigned scopes)
                 n->is_stale |= (n->scope & scopes) != 0;
 }
 
+void mirror_core_forget_broken(struct mirror_core *c)
+{
+        c->has_broken = false;
+        map_for_each (struct mirror_node, n, c->nodes)
+                n->is_stale |= n->awaits_repair;
+}
+
 int mirror_core_store(struct mirror_core *c, struct mirror_node *n, const struct zk_value *v)
 {
         bool is_new = v->r != n->value.r || v->mzxid != n->value.mzxid;
@@ -205,6 +220,8 @@ int mirror_core_store(struct mirror_core *c, struct mirror_node *n, const struct
         n->needs_listing |= n->depth > 0 && (is_new || v->cversion != n->value.cversion);
         n->value = *v;
         n->value.data = data;
+        n->awaits_repair &= v->has_data || v->r == -EPERM;
+        c->has_broken |= n->awaits_repair;
         n->seen = ++c->clock;
         n->is_stale = false;
         return 0;
@@ -243,7 +260,7 @@ int mirror_core_store_listing(struct mirror_core *c, struct mirror_node *folder,
 static bool is_needed(const struct mirror_core *c, const struct mirror_node *n)
 {
         if (n->parent != c->settings)
-                return holds_defaults(c, n);
+                return holds_defaults(c, n) || mirror_node_is_missing(n);
         return c->assignments->value.r == -EPERM || mirror_core_has_topic(c, mirror_node_name(n));
 }
 

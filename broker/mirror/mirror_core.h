@@ -3,7 +3,7 @@
  * Reads are numbered by a logical clock, in the order in which ZooKeeper served them. A node had its value
  * from the read `since` to the read `seen`, so nodes whose intervals overlap were in force together.
  *
- * The settings of topics and of this broker are *guarded*: they keep their last valid value, and one that
+ * The settings of topics and brokers are *guarded*: they keep their last valid value, and one that
  * is deleted is *missing*, which never means the defaults. */
 #pragma once
 
@@ -34,6 +34,7 @@ struct mirror_node {
         enum mirror_scope scope;
         int depth; /* how many levels below it are copied */
         bool is_stale, needs_listing;
+        bool awaits_repair; /* it is guarded, and malformed or denied */
         char path[];
 };
 
@@ -44,9 +45,10 @@ struct mirror_node {
 struct mirror_core {
         struct map *nodes; /* by path */
         struct list roots;
-        struct mirror_node *assignments, *settings; /* two of the roots */
-        struct mirror_node *defaults[2];            /* of the cluster, and of this broker */
+        struct mirror_node *assignments, *settings, *brokers; /* three of the roots */
+        struct mirror_node *defaults[2];                      /* of the cluster, and of this broker */
         uint64_t clock;
+        bool has_broken;  /* a node has been found to await a repair since mirror_core_forget_broken() */
         unsigned changed; /* the scopes in which a value has changed; the caller resets it */
 };
 
@@ -66,6 +68,9 @@ int mirror_core_recall(struct mirror_core *c, const char *path, const char *text
 unsigned mirror_core_forget(struct mirror_core *c, const char *path);
 void mirror_core_forget_all(struct mirror_core *c, unsigned scopes);
 
+/* Makes the znodes stale that await a repair, which zkCli.sh makes without a notification. */
+void mirror_core_forget_broken(struct mirror_core *c);
+
 /* The result of the next read. A quorum must have confirmed it if mirror_core_needs_proof(). */
 int mirror_core_store(struct mirror_core *c, struct mirror_node *n, const struct zk_value *v) must_check;
 bool mirror_core_needs_proof(const struct mirror_core *c, const struct mirror_node *n,
@@ -76,6 +81,8 @@ int mirror_core_store_listing(struct mirror_core *c, struct mirror_node *folder,
 /* Frees the nodes of deleted znodes. Only this call invalidates pointers. Call it after listing @scopes. */
 void mirror_core_sweep(struct mirror_core *c, unsigned scopes);
 
+/* Whether @path is guarded and has existed, so that its absence would not mean the defaults. */
+bool mirror_core_remembers(const struct mirror_core *c, const char *path);
 bool mirror_node_is_missing(const struct mirror_node *n);
 bool mirror_core_has_topic(const struct mirror_core *c, const char *topic);
 /* The children of a folder, whose values are borrowed. -EPERM if it or one of them is denied. */

@@ -9,35 +9,43 @@
 #define NOTIFICATION_LIFETIME_MS 900000 /* Kafka brokers must have read them by then */
 #define PURGE_BATCH              16     /* the most that zk_admin_multi() takes */
 
+/* The owner is missing if the topic was deleted after the listing, or if everything is being erased. */
+static int create_if_owned(struct mirror *m, const char *owner, const char *path, const char *text)
+{
+        cleanup_with(arena_donep) struct arena a = {0};
+        const struct zk_op ops[] = {{ZK_OP_CHECK, owner, NULL, -1}, {ZK_OP_CREATE, path, text, -1}};
+        struct zk_value value;
+        int r = zk_admin_multi(m->admin, ops, ARRAY_SIZE(ops));
+
+        if (r != -ENOENT)
+                return r;
+        r = zk_admin_get(m->admin, owner, &a, &value);
+        r = r ?: zk_admin_create_parents(m->admin, ZNODE_CONFIG_CHANGE_PREFIX);
+        r = r ?: zk_admin_create_parents(m->admin, path);
+        return r ?: zk_admin_multi(m->admin, ops, ARRAY_SIZE(ops));
+}
+
+/* Without a notification: Apache Kafka's brokers would read the text, and take it for no settings. */
 static int mark(struct mirror *m, struct mirror_node *n)
 {
-        cleanup_with(buf_donep) struct buf text = {0}, change = {0};
-        cleanup_with(arena_donep) struct arena a = {0};
-        char owner[ZNODE_PATH_SIZE] = ZNODE_CONFIG_BROKERS;
-        struct zk_op ops[] = {{ZK_OP_CHECK, owner, NULL, -1},
-                              {ZK_OP_CREATE_SEQUENTIAL, ZNODE_CONFIG_CHANGE_PREFIX, NULL, -1},
-                              {ZK_OP_CREATE, n->path, NULL, -1}};
+        cleanup_with(buf_donep) struct buf text = {0};
+        char owner[ZNODE_PATH_SIZE] = ZNODE_TOPICS;
         bool is_of_topic = n->parent == m->core.settings;
-        struct zk_value topic;
         int r;
 
         if (!mirror_node_is_missing(n))
                 return 0;
         if (is_of_topic)
                 znode_path_topic(mirror_node_name(n), owner);
-        if (buf_printf(&text, MIRROR_MISSING_PREFIX "%s", n->last_valid) < 0 ||
-            znode_config_change_encode(n->path + strlen("/config/"), &change) < 0)
+        if (buf_printf(&text, MIRROR_MISSING_PREFIX "%s", n->last_valid) < 0 || !buf_cstr(&text))
                 return -ENOMEM;
-        ops[1].data = buf_cstr(&change);
-        ops[2].data = buf_cstr(&text);
-        r = ops[1].data && ops[2].data ? zk_admin_multi(m->admin, ops, ARRAY_SIZE(ops)) : -ENOMEM;
+        r = create_if_owned(m, owner, n->path, buf_cstr(&text));
         if (r == 0)
                 slog_error("settings-znode-missing",
                            "a znode with settings was deleted, so no records expire and stops wait; it now "
                            "shows its last known value, which you can set again with zkCli.sh",
                            SL_STR("path", n->path));
-        /* The topic was deleted, with its settings, after the assignments had been listed. */
-        if (r == -ENOENT && is_of_topic && zk_admin_get(m->admin, owner, &a, &topic) == -ENOENT)
+        if (r == -ENOENT && is_of_topic)
                 return 0;
         n->is_stale = r == 0 || r == -EEXIST;
         return n->is_stale ? reader_serve_fetches(m) : r;
@@ -45,8 +53,10 @@ static int mark(struct mirror *m, struct mirror_node *n)
 
 int upkeep_mark_missing(struct mirror *m)
 {
-        int r = mark(m, m->core.defaults[0]) ?: mark(m, m->core.defaults[1]);
+        int r = 0;
 
+        mirror_for_each (n, &m->core.brokers->children)
+                r = r ?: mark(m, n);
         mirror_for_each (n, &m->core.settings->children)
                 r = r ?: mark(m, n);
         return r ?: reader_read_settings(m);

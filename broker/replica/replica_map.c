@@ -293,21 +293,35 @@ void replica_drop_unused_configs(struct replica_manager *m)
         pthread_rwlock_unlock(&m->map_lock);
 }
 
+static bool lacks_min_isr(struct replica_manager *m, const char *topic)
+{
+        const struct topic_config *c;
+        bool lacks;
+
+        pthread_rwlock_rdlock(&m->map_lock);
+        c = map_get_str(m->topic_configs, topic);
+        lacks = c && c->min_isr_unknown;
+        pthread_rwlock_unlock(&m->map_lock);
+        return lacks;
+}
+
 bool replica_has_unknown_settings(struct replica_manager *m)
 {
-        bool unknown = false;
+        struct replica_snapshot s;
+        bool unknown = false, matters = false;
 
-        if (!atomic_load(&m->settings_unknown))
-                return false;
-        pthread_rwlock_rdlock(&m->map_lock);
-        map_for_each (struct partition, p, m->partitions) {
-                const struct topic_config *c = map_get_str(m->topic_configs, p->topic);
-
-                unknown |= c && c->min_isr_unknown;
+        if (!atomic_load(&m->settings_unknown) || replica_snapshot(m, &s) < 0)
+                return atomic_load(&m->settings_unknown);
+        for (size_t i = 0; i < s.n && !matters; i++) {
+                if (!lacks_min_isr(m, s.items[i]->topic))
+                        continue;
+                unknown = true;
+                /* A topic that a person has erased from ZooKeeper keeps its logs, but no stop can harm it. */
+                matters = metadata_cache_partition_count(m->metadata, wire_str(s.items[i]->topic)) > 0;
         }
-        pthread_rwlock_unlock(&m->map_lock);
+        replica_snapshot_free(&s);
         atomic_store(&m->settings_unknown, unknown);
-        return unknown;
+        return matters;
 }
 
 /* --- endpoints --- */

@@ -376,6 +376,15 @@ static int decode_config(json_t *map, struct znode_config *c)
         return 0;
 }
 
+/* A person has left out "config", and the defaults must not take the place of these settings. */
+static bool has_bare_setting(json_t *j)
+{
+        for (void *it = json_object_iter(j); it; it = json_object_iter_next(j, it))
+                if (strchr(json_object_iter_key(it), '.'))
+                        return true;
+        return false;
+}
+
 int znode_config_decode(const char *s, size_t len, struct znode_config *ret)
 {
         cleanup_with(json_decrefp) json_t *j = NULL;
@@ -385,6 +394,8 @@ int znode_config_decode(const char *s, size_t len, struct znode_config *ret)
         r = znode_parse(s, len, false, false, &j);
         if (r < 0)
                 return r;
+        if (!json_object_get(j, "config") && has_bare_setting(j))
+                return -EBADMSG;
         r = decode_config(json_object_get(j, "config"), &c);
         if (r < 0) {
                 znode_config_done(&c);

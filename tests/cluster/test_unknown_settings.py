@@ -7,6 +7,7 @@ import cluster as c
 import kafka_wire as k
 from harness import PATIENT, ClusterCase
 from kafka_link import Link
+from shared_zookeeper import delete_tree
 from zk_client import OPEN, ZooKeeperClient
 
 ADMIN_ONLY = [(16, "world", "anyone")]
@@ -51,8 +52,7 @@ class UnknownSettings(ClusterCase):
                 self.assertEqual(link.produce(witness, expired)["error"], 0)
                 c.wait_for("retention has run", lambda end=end: link.offset(witness, -2)[2] == end)
             self.assertEqual(link.offset(self.topic, -2)[2], 0)
-            repair(path)
-            self.notify(f"topics/{self.topic}")
+            repair(path)  # without a notification, as with zkCli.sh
             self.wait_for_cause("gone")
             c.wait_for("retention applies again", lambda: link.offset(self.topic, -2)[2] == 1)
 
@@ -89,6 +89,23 @@ class UnknownSettings(ClusterCase):
             self.elect_preferred()
 
         self.check_topic(delete, self.restore)
+
+    def test_a_topic_that_is_erased_by_hand_holds_up_no_stop(self):
+        self.zk.delete(f"/config/topics/{self.topic}")
+        self.wait_marked(f"/config/topics/{self.topic}")
+        self.notify(f"topics/{self.topic}")
+        self.wait_for_cause("unknown")
+        delete_tree(self.zk, f"/brokers/topics/{self.topic}")
+        self.place("after-erasure", [[1, 2]], min_isr=1)
+        self.wait_for_cause("gone")
+
+    def test_a_change_does_not_replace_deleted_settings(self):
+        self.zk.delete(path := f"/config/topics/{self.topic}")
+        r = self.cluster.client("configs", "alter", self.topic, "--add-config", "max.message.bytes=9999",
+                                "--bootstrap", self.cluster.bootstrap)
+        self.assertIn("malformed or missing", r.stderr)
+        self.restore(path)
+        self.notify(f"topics/{self.topic}")
 
     def test_a_topic_that_never_had_a_znode_gets_the_defaults(self):
         self.zk.create("/brokers/topics/by-hand", b'{"version":1,"partitions":{"0":[1,2]}}')

@@ -203,6 +203,14 @@ static bool topic_exists(struct controller *c, const char *name)
         return t && !t->deleting;
 }
 
+static bool had_settings(struct controller *c, const char *path)
+{
+        bool had = mirror_core_remembers(mirror_lock(c->o.mirror), path);
+
+        mirror_unlock(c->o.mirror);
+        return had;
+}
+
 static void on_read(struct controller *c, const struct zk_result *res, void *arg)
 {
         struct config_item *it = arg;
@@ -216,11 +224,14 @@ static void on_read(struct controller *c, const struct zk_result *res, void *arg
         }
         if (res->r == 0 && res->data)
                 r = znode_config_decode(res->data, res->data_len, &now);
+        /* It is about to be marked. A new znode would turn all its other settings into the defaults. */
+        if (res->r == -ENOENT && had_settings(c, it->path))
+                r = -EBADMSG;
         if (r == -EBADMSG && it->q->replace)
                 r = 0; /* nothing of it is to stay */
         if (r < 0 || (res->r < 0 && res->r != -ENOENT)) {
                 (void)snprintf(error, sizeof(error), "%.250s in ZooKeeper %s", it->path,
-                               r == -EBADMSG ? "is malformed: replace it with AlterConfigs"
+                               r == -EBADMSG ? "is malformed or missing: repair it with zkCli.sh"
                                              : "could not be read");
                 item_done(it, KAFKA_UNKNOWN_SERVER_ERROR, error);
                 return;

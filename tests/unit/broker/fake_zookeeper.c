@@ -142,6 +142,7 @@ void fake_run(struct loop *l)
 
 __typeof__(zk_admin_get_all) __wrap_zk_admin_get_all;
 __typeof__(zk_admin_get) __wrap_zk_admin_get;
+__typeof__(zk_admin_create_parents) __wrap_zk_admin_create_parents;
 __typeof__(zk_admin_children) __wrap_zk_admin_children;
 __typeof__(zk_admin_multi) __wrap_zk_admin_multi;
 __typeof__(zk_children) __wrap_zk_children;
@@ -209,8 +210,14 @@ int __wrap_zk_admin_multi(struct zk_admin *z, const struct zk_op *ops, size_t n)
         for (size_t i = 0; i < n; i++)
                 if (ops[i].type == ZK_OP_CREATE)
                         fake_put(ops[i].path, ops[i].data);
-                else if (ops[i].type == ZK_OP_CREATE_SEQUENTIAL)
-                        append_notification(ops[i].data, false);
+        return 0;
+}
+
+int __wrap_zk_admin_create_parents(struct zk_admin *z, const char *path)
+{
+        (void)z;
+        if (at(path)->parent->value.r < 0)
+                fake_put(at(path)->parent->path, "");
         return 0;
 }
 

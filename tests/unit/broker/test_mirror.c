@@ -312,15 +312,28 @@ static void settings_that_only_the_backup_remembers_are_unknown_and_get_marked(v
                 assert_false(f.deletes || f.replication.unclean);
                 assert_true(f.replication.min_isr_unknown);
                 assert_int_equal(f.replication.min_isr, 7);
-                assert_int_equal(sync_all(true), -ENOENT); /* its folder is missing too */
-                fake_put(ZNODE_CONFIG_TOPICS, "");
-                fake_put(ZNODE_CONFIG_BROKERS, "");
-                assert_int_equal(sync_all(true), 0);
+                assert_int_equal(sync_all(true), 0); /* although its folder is missing too */
+                assert_null(fake_data(ZNODE_CONFIG_CHANGE_PREFIX "0000000000"));
                 assert_string_equal(fake_data(paths[layer]) + strlen(MIRROR_MISSING_PREFIX), last);
                 settle();
                 assert_false(f.deletes);
                 finish();
         }
+}
+
+static void the_settings_of_an_offline_broker_get_marked(void **state)
+{
+        (void)state;
+        start(NULL);
+        host();
+        fake_put("/config/brokers/2", CONFIG("\"log.retention.ms\":\"-1\""));
+        assert_int_equal(sync_all(true), 0);
+        fake_erase("/config/brokers/2");
+        assert_int_equal(sync_all(true), 0);
+        assert_non_null(fake_data("/config/brokers/2"));
+        settle();
+        assert_true(f.deletes);
+        finish();
 }
 
 static void a_deleted_topic_and_deleted_throttles_are_not_missing(void **state)
@@ -346,6 +359,7 @@ static void an_invalid_value_is_unknown_only_where_it_matters(void **state)
 {
         static const char *const keeping[] = {"",
                                               "{",
+                                              "{\"retention.ms\":\"-1\"}",
                                               CONFIG("\"retention.ms\":\"forever\""),
                                               CONFIG("\"cleanup.policy\":\"compacted\""),
                                               CONFIG("\"min.compaction.lag.ms\":\"1d\""),
@@ -433,6 +447,7 @@ int main(void)
                 cmocka_unit_test(a_stop_ends_the_wait_for_settings),
                 cmocka_unit_test(only_a_quorum_proves_that_a_topic_has_no_settings),
                 cmocka_unit_test(settings_that_only_the_backup_remembers_are_unknown_and_get_marked),
+                cmocka_unit_test(the_settings_of_an_offline_broker_get_marked),
                 cmocka_unit_test(a_deleted_topic_and_deleted_throttles_are_not_missing),
                 cmocka_unit_test(an_invalid_value_is_unknown_only_where_it_matters),
                 cmocka_unit_test(a_new_topic_overtakes_a_rebuild_and_a_change_causes_none),
