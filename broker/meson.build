@@ -20,6 +20,7 @@ broker_lib = static_library('broker', files(
         'server/descriptors_core.c',
         'server/dir_report.c',
         'server/dynamic_config.c',
+        'server/expiry_probe.c',
         'server/group_lag.c',
         'server/handover_record.c',
         'server/health.c',

@@ -78,8 +78,8 @@ static enum standing judge(const struct roster_entry *same, const struct roster_
         /* Kafka rejects no replication factor that the registered brokers can meet. */
         if (f->presence == PRESENCE_WITHDRAWN)
                 return SPARE;
-        /* It had no replicas to give up, so their lack does not show a decommission. */
-        return left_before_first_topic && !is_overdue ? SPARE : EXCLUDED;
+        /* It has given up no replicas, so their lack does not show a decommission. */
+        return (left_before_first_topic || f->hosts_deleted_topic) && !is_overdue ? SPARE : EXCLUDED;
 }
 
 int roster_observe(struct roster *r, const struct roster_facts *f)

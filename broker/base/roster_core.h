@@ -32,6 +32,7 @@ struct roster_facts {
         const char *rack; /* NULL: none. Ignored for an offline broker */
         enum presence presence;
         bool keeps_replicas; /* it has one that is not being moved away or deleted */
+        bool hosts_deleted_topic;
         bool cluster_has_topics;
         int64_t now_ms, max_absence_ms;
 };

@@ -635,14 +635,12 @@ bool metadata_cache_controller(struct metadata_cache *m, struct metadata_broker 
         return metadata_cache_broker(m, metadata_cache_controller_id(m), ret);
 }
 
-void metadata_cache_remove(struct metadata_cache *m, const struct uuid *id)
+void metadata_cache_retain(struct metadata_cache *m, const struct map *names)
 {
-        struct cached_topic *t;
-
         pthread_rwlock_wrlock(&m->lock);
-        t = map_get(m->topic_ids, id, sizeof(*id));
-        if (t)
-                forget_topic(m, t);
+        map_for_each (struct cached_topic, t, m->topics)
+                if (!map_get(names, t->name, (size_t)t->name_len))
+                        forget_topic(m, t);
         m->topics_version++;
         pthread_rwlock_unlock(&m->lock);
 }

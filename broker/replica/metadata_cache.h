@@ -7,6 +7,7 @@
 #pragma once
 
 #include "base/arena.h"
+#include "base/map.h"
 #include "base/uuid.h"
 #include "wire/types.h"
 
@@ -94,8 +95,8 @@ int32_t metadata_cache_controller_id(struct metadata_cache *m); /* -1: unknown *
 /* The controller's listener; false when it is unknown or not alive. */
 bool metadata_cache_controller(struct metadata_cache *m, struct metadata_broker *ret);
 
-/* Forgets the topic with @id, whose deletion the controller could not announce to this broker. */
-void metadata_cache_remove(struct metadata_cache *m, const struct uuid *id);
+/* Forgets the topics that are no keys of @names: a broker without a session hears of no deletion. */
+void metadata_cache_retain(struct metadata_cache *m, const struct map *names);
 bool metadata_cache_topic_id(struct metadata_cache *m, struct wire_str topic, struct uuid *ret);
 bool metadata_cache_topic_name(struct metadata_cache *m, const struct uuid *id, char ret[TOPIC_NAME_SIZE]);
 int32_t metadata_cache_partition_count(struct metadata_cache *m,

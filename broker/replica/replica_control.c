@@ -499,7 +499,6 @@ int replica_manager_delete_topic(struct replica_manager *m, const char *topic, c
                         r = -EIO;
         }
         replica_snapshot_free(&s);
-        metadata_cache_remove(m->metadata, id);
         return log_manager_lost_logs(m->logs) ? -EIO : r;
 }
 

@@ -147,6 +147,20 @@ static void on_orders(const struct zk_result *res, void *userdata)
         on_step_done(res, r);
 }
 
+/* Only a broker with a replica gets an order, but each one lists the topic to its clients. */
+static void on_topics(const struct zk_result *res, void *userdata)
+{
+        cleanup_with(map_freep) struct map *names = map_new();
+        struct round *r = userdata;
+
+        need(names);
+        for (size_t i = 0; res->r == 0 && i < res->n_children; i++)
+                need(map_put_str(names, res->children[i], r) == 0);
+        if (res->r == 0 && is_current(r))
+                metadata_cache_retain(r->server->metadata, names);
+        on_step_done(res, r);
+}
+
 void missed_deletions_apply(struct server *s)
 {
         struct round *r = malloc(sizeof(*r));
@@ -154,5 +168,9 @@ void missed_deletions_apply(struct server *s)
         need(r);
         *r = (struct round){.server = s, .broker_epoch = atomic_load(&s->broker_epoch), .n_open = 1};
         (void)snprintf(r->folder, sizeof(r->folder), ZNODE_DELETED_FOLDER, s->config->broker_id);
+        if (s->first_epoch > 0) {
+                r->n_open++;
+                need(zk_children(s->zk, s->control_loop, ZNODE_TOPICS, NULL, on_topics, r) == 0);
+        }
         need(zk_children(s->zk, s->control_loop, r->folder, NULL, on_orders, r) == 0);
 }

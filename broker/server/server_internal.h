@@ -19,6 +19,7 @@
 #include "server/controller_link.h"
 #include "server/coordinator_topic.h"
 #include "server/deposal.h"
+#include "server/expiry_probe.h"
 #include "server/dir_report.h"
 #include "server/group_lag.h"
 #include "server/handover_record.h"
@@ -92,6 +93,7 @@ struct server {
         struct zk *zk;
         struct witness *witness;
         struct restore_probe *restore_probe;
+        struct expiry_probe *expiry_probe;
         struct backup loaded_backup, loaded_rival; /* until the keeper takes them */
         struct keeper *keeper;
         int64_t checked_session; /* of its latest check */

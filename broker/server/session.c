@@ -524,6 +524,8 @@ void server_on_zk_event(enum zk_event e, void *userdata)
                 return;
         restore_probe_set_disconnected(s->restore_probe,
                                        e == ZK_DISCONNECTED && atomic_load(&s->broker_epoch) >= 0);
+        expiry_probe_set_disconnected(s->expiry_probe,
+                                      e == ZK_DISCONNECTED && atomic_load(&s->broker_epoch) >= 0);
         switch (e) {
         case ZK_CONNECTED:
                 publish_ticket(s);

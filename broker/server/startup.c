@@ -281,6 +281,9 @@ static int start_helpers(struct server *s)
 
         r = server_start_configs(s);
         if (r == 0)
+                r = expiry_probe_new(s->control_loop, s->config->broker_id, s->replicas, s->metadata,
+                                     &s->expiry_probe);
+        if (r == 0)
                 r = keeper_new(&keeper, &s->loaded_backup, &s->loaded_rival, &s->keeper);
         if (r == 0)
                 r = security_store_new(s->zk, s->mirror,

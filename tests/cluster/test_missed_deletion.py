@@ -8,6 +8,8 @@ import cluster as c
 import kafka_wire as k
 from harness import PATIENT, ClusterCase
 from kafka_link import Link
+from tcp_proxy import PASS
+from test_sessions import NOT_LEADER, SessionCase
 from zk_client import ZooKeeperClient
 
 
@@ -62,15 +64,18 @@ class MissedDeletion(ClusterCase):
         self.away.end_session()
         self.check_new_topic(lambda: self.away.signal(signal.SIGCONT))
 
-    def test_a_broker_whose_session_expired_stops_listing_the_topic(self):
+    def test_a_broker_whose_session_expired_stops_listing_deleted_topics(self):
+        self.place("elsewhere", [[self.controller.id]], min_isr=1)
         self.away.freeze()
         self.away.end_session()
         self.delete()
+        self.cluster.client("topics", "delete", "elsewhere", "--bootstrap", self.controller.address, check=True)
         self.away.signal(signal.SIGCONT)
         self.wait_for_orders()
         self.assertFalse((self.away.dir / f"data/{self.topic}-0").exists())
         with Link(self.away, 60) as link:
-            self.assertEqual(link.offset(self.topic, -1)[0], 3)  # UNKNOWN_TOPIC_OR_PARTITION
+            for topic in (self.topic, "elsewhere"):
+                self.assertEqual(link.offset(topic, -1)[0], 3)  # UNKNOWN_TOPIC_OR_PARTITION
 
     def test_an_order_for_a_topic_that_still_exists_or_for_another_id_deletes_nothing(self):
         self.away.kill(missed=True)
@@ -80,6 +85,37 @@ class MissedDeletion(ClusterCase):
         self.wait_for_orders()
         self.cluster.wait_in_sync()
         self.assertEqual(self.count_records(self.topic), 10)
+
+
+class OnlyTopic(ClusterCase):
+    sidecars = False
+    brokers = 2
+    config = PATIENT
+
+    def test_it_is_created_again_with_the_same_replication_factor(self):
+        controller = self.cluster.controller()
+        self.cluster.create_topic("only", 1, 2)
+        next(b for b in self.cluster.brokers if b is not controller).kill(missed=True)
+        self.cluster.wait_brokers(1)
+        for command in (("delete", "only"), ("create", "only", "--replication-factor", 2)):
+            r = self.cluster.client("topics", *command, "--bootstrap", controller.address)
+            self.assertEqual(r.returncode, 0, r.stderr)
+
+
+class CutOff(SessionCase):
+    def test_an_unregistered_broker_stops_serving_a_topic_that_can_be_deleted(self):
+        for broker in (self.plain_broker(), self.cluster.controller()):
+            self.topic(topic := f"single{broker.id}", [[broker.id]])
+            with Link(broker, 60) as link:
+                def write(topic=topic):
+                    return link.produce(topic, k.batch())["error"]
+
+                c.wait_for("it serves", lambda: write() == 0)
+                self.proxies[broker.id].cut()
+                c.wait_for("it has resigned", lambda: write() == NOT_LEADER)
+                self.assertEqual(self.registration(broker), 0)
+                self.proxies[broker.id].set(PASS)
+                c.wait_for("it serves again", lambda: write() == 0)
 
 
 if __name__ == "__main__":

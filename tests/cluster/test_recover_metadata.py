@@ -429,6 +429,24 @@ class EarlierTopics(LossCase):
         self.cli("partitions", "add", "again", "--total", 3, "--replica-assignment-list", "2,2")
         c.wait_for("broker 2 leads", lambda: [p["leader"] for p in self.cluster.partitions("again")] == [2] * 3)
 
+    def test_a_log_whose_deletion_order_is_lost_is_named(self):
+        self.write()
+        self.await_backups()
+        old_id = self.znode(path := f"/brokers/topics/{self.topic}")["topic_id"]
+        self.cluster[3].stop()
+        self.delete(self.topic)
+        self.cli("topics", "create", self.topic, "--replica-assignment-list", "1:3")
+        for broker in (1, 2):
+            c.wait_for("the backup has the new topic", lambda b=broker: old_id not in json.loads(
+                (self.data(b) / BACKUP).read_text()[9:])["znodes"].get(path, old_id))
+        self.stop_all()
+        self.lose_zookeeper()
+        self.assertIn("A new topic has its name, so move it away", str(self.recover("--execute")["notices"]))
+        (self.data(3) / f"{self.topic}-0").rename(self.dir / "moved-away")
+        self.start_stopped()
+        self.cluster.wait_in_sync()
+        self.assertEqual(self.count_records(self.topic), 0)
+
     def test_an_unfinished_deletion_is_completed(self):
         self.cluster[3].stop()
         with self.zk() as zk:

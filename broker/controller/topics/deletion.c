@@ -64,6 +64,7 @@ void deletion_begin(struct controller *c, struct ctx_topic *t)
         if (t->deleting)
                 return;
         topic_set_deleting(c, t);
+        roster_tick(c); /* while it can still tell why an offline broker has no replicas */
         t->delete_step = STEP_STOPPING;
         list_remove(&t->node);
         list_push_back(&c->ctx.deleting, &t->node);

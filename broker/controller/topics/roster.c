@@ -23,6 +23,14 @@ static bool keeps_replicas(const struct controller *c, const struct ctx_broker *
         return false;
 }
 
+static bool hosts_only_deleted_topics(const struct controller *c, const struct ctx_broker *b)
+{
+        for (size_t i = 0; b && i < b->n_hosted; i++)
+                if (!ctx_partition(&c->ctx, b->hosted[i].partition)->topic->deleting)
+                        return false;
+        return b && b->n_hosted > 0;
+}
+
 static int observe(struct controller *c, int32_t broker)
 {
         const struct ctx_broker *b = ctx_broker(&c->ctx, broker);
@@ -31,6 +39,7 @@ static int observe(struct controller *c, int32_t broker)
                 .rack = b ? b->info.rack : NULL,
                 .presence = presence_of(b),
                 .keeps_replicas = keeps_replicas(c, b),
+                .hosts_deleted_topic = hosts_only_deleted_topics(c, b),
                 .cluster_has_topics = map_count(c->ctx.topics) > 0,
                 .now_ms = loop_now_ms(c->loop),
                 .max_absence_ms = c->o.slot_lease_ms,

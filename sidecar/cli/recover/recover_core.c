@@ -329,6 +329,25 @@ static void apply_disks(struct planner *p, const struct found_replica *found, si
                found->log.topic);
 }
 
+static void report_leftover(struct planner *p, const struct found_replica *f)
+{
+        cleanup_with(znode_topic_done) struct znode_topic t = {0};
+        char path[ZNODE_PATH_SIZE];
+        bool is_in_the_way;
+
+        znode_path_topic(f->log.topic, path);
+        decode_topic(p, path, &t);
+        /* The broker rejects a replica with another ID, and the election waits for all replicas. */
+        is_in_the_way = !uuid_is_zero(&t.id) && !uuid_is_zero(&f->log.topic_id) &&
+                        !uuid_equal(&t.id, &f->log.topic_id);
+        notice(p,
+               "Directory %s-%" PRId32 " of broker %" PRId32
+               " is left over from a reassignment or a deleted topic. It is ignored.%s",
+               f->log.topic, f->log.partition, f->broker,
+               is_in_the_way ? " A new topic has its name, so move it away before you start that broker."
+                             : "");
+}
+
 /* The brokers' default retention could delete the records as soon as they start. */
 static void ensure_settings(struct planner *p, const char *topic_path)
 {
@@ -422,10 +441,7 @@ static void apply_all_disks(struct planner *p)
         if (n > 0)
                 qsort(all, n, sizeof(*all), compare_replicas);
         for (; n > 0 && all[n - 1].is_leftover; n--)
-                notice(p,
-                       "Directory %s-%" PRId32 " of broker %" PRId32 " is left over from a reassignment or a "
-                       "deleted topic. It is ignored.",
-                       all[n - 1].log.topic, all[n - 1].log.partition, all[n - 1].broker);
+                report_leftover(p, &all[n - 1]);
         for (size_t first = 0, end = 0; first < n; first = end) {
                 while (end < n && strcmp(all[end].log.topic, all[first].log.topic) == 0)
                         end++;
