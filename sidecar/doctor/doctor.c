@@ -155,7 +155,6 @@ static void test_loaded_token(struct doctor *d)
 {
         struct http_identity who = sidecar_config_identity(d->config);
 
-        who.token_file = NULL;
         if (querier_identify(d->client, &who) < 0)
                 on_loaded_token(&(struct controller_result){.message = "out of memory"}, d);
         else

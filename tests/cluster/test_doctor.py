@@ -61,13 +61,13 @@ class Doctor(ClusterCase):
         self.start_sidecar({"admin.token.file": ""})
         self.assertEqual(self.failures(), {"rights"})
 
-    def test_both_the_token_on_disk_and_the_sidecars_must_work(self):
+    def test_the_token_on_disk_decides(self):
         token = self.cluster.dir / "rotated"
-        for loaded, on_disk in ("a-secret", "wrong"), ("wrong", "a-secret"):
+        for loaded, on_disk, failures in ("a-secret", "wrong", {"rights"}), ("wrong", "a-secret", set()):
             token.write_text(loaded)
             self.start_sidecar({"admin.token.file": str(token)})
             token.write_text(on_disk)
-            self.assertEqual(self.failures(), {"rights"}, on_disk)
+            self.assertEqual(self.failures(), failures, on_disk)
             self.stop_sidecar()
 
     def test_another_hosts_id_fails(self):
