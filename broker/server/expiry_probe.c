@@ -14,6 +14,7 @@ struct expiry_probe {
         struct peers peers;
         int32_t self, asked; /* -1: the next broker in turn */
         uint32_t turn;
+        bool has_resigned;
 };
 
 static void on_metadata(int r, const void *response, struct arena *arena, void *userdata)
@@ -36,6 +37,7 @@ static void on_metadata(int r, const void *response, struct arena *arena, void *
                              "the controller no longer lists this broker; resigning leadership until "
                              "ZooKeeper can be reached",
                              SL_INT("partitions", n));
+                p->has_resigned = true;
                 return;
         }
         /* A controller that still lists this broker may have been cut off with it. */
@@ -66,16 +68,20 @@ static int on_timer(struct loop *l, void *userdata)
         return 0;
 }
 
-void expiry_probe_set_disconnected(struct expiry_probe *p, bool is_disconnected)
+bool expiry_probe_set_disconnected(struct expiry_probe *p, bool is_disconnected)
 {
+        const bool has_resigned = p && p->has_resigned;
+
         if (!p)
-                return;
+                return false;
+        p->has_resigned = false;
         peers_close(&p->peers);
         p->asked = -1;
         if (is_disconnected)
                 loop_timer_arm(p->timer, POLL_MS, 0);
         else
                 loop_timer_disarm(p->timer);
+        return has_resigned;
 }
 
 int expiry_probe_new(struct loop *loop, int32_t broker_id, struct replica_manager *replicas,

@@ -519,13 +519,17 @@ static void publish_ticket(struct server *s)
 void server_on_zk_event(enum zk_event e, void *userdata)
 {
         struct server *s = userdata;
+        const bool is_cut_off = e == ZK_DISCONNECTED && atomic_load(&s->broker_epoch) >= 0;
 
         if (s->state >= SERVER_STOPPING)
                 return;
-        restore_probe_set_disconnected(s->restore_probe,
-                                       e == ZK_DISCONNECTED && atomic_load(&s->broker_epoch) >= 0);
-        expiry_probe_set_disconnected(s->expiry_probe,
-                                      e == ZK_DISCONNECTED && atomic_load(&s->broker_epoch) >= 0);
+        restore_probe_set_disconnected(s->restore_probe, is_cut_off);
+        /* The session has survived after all, but only a new registration gets the leadership back. */
+        if (expiry_probe_set_disconnected(s->expiry_probe, is_cut_off) && e == ZK_CONNECTED) {
+                zk_abandon(s->zk);
+                on_session_lost(s, "the controller no longer lists this broker");
+                return;
+        }
         switch (e) {
         case ZK_CONNECTED:
                 publish_ticket(s);

@@ -118,5 +118,20 @@ class CutOff(SessionCase):
                 c.wait_for("it serves again", lambda: write() == 0)
 
 
+class SurvivingSession(SessionCase):
+    settings = PATIENT
+
+    def test_a_broker_that_has_resigned_registers_again(self):
+        broker = self.plain_broker()
+        self.topic("single", [[broker.id]])
+        self.proxies[broker.id].cut()
+        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+            zk.delete(f"/brokers/ids/{broker.id}")
+        c.wait_for("it has resigned", lambda: "session-expired-unheard" in broker.log)
+        self.proxies[broker.id].set(PASS)
+        with Link(broker, 60) as link:
+            c.wait_for("it serves again", lambda: link.produce("single", k.batch())["error"] == 0)
+
+
 if __name__ == "__main__":
     unittest.main()
