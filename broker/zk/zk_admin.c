@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/slog.h"
+#include "zk/zk_burst.h"
 #include "zk/zk_hosts.h"
 
 #define SESSION_TIMEOUT_MS 10000
@@ -263,6 +264,7 @@ int zk_admin_get_all(struct zk_admin *z, const char *const *paths, size_t n, str
         int r = reads ? 0 : -ENOMEM;
 
         memset(ret, 0, n * sizeof(*ret));
+        zk_burst_begin(z->zk);
         for (size_t i = 0; r == 0 && i < n; i++) {
                 char path[PATH_SIZE];
 
@@ -271,10 +273,14 @@ int zk_admin_get_all(struct zk_admin *z, const char *const *paths, size_t n, str
                 if (r == 0)
                         r = zk_get(z->zk, z->loop, path, NULL, on_read, &reads[i]);
                 c.open += r == 0;
-                if (c.open == ZK_READ_BATCH)
+                if (c.open == ZK_READ_BATCH) {
+                        zk_burst_end(z->zk);
                         r = call_wait(&c);
+                        zk_burst_begin(z->zk);
+                }
                 r = r == -EPERM ? 0 : r;
         }
+        zk_burst_end(z->zk);
         if (r < 0)
                 c.r = r;
         r = call_wait(&c);

@@ -2,8 +2,9 @@
  *
  * A ZooKeeper server responds to reads from its own copy, which can lag behind what another broker has
  * already written and announced. A read is therefore sent behind a sync that began after its submission,
- * which the server completes first. One sync covers all reads that are waiting, so a burst of any size costs
- * two. */
+ * which the server completes first. One sync covers all reads that are waiting, so any number of them cost
+ * two, or one with zk_burst.h. */
+#include "zk/zk_burst.h"
 #include "zk/zk_internal.h"
 
 bool zk_needs_barrier(const struct zk_req *q)
@@ -25,4 +26,19 @@ struct zk_req *zk_barrier_new(const struct zk_req *read)
         q->deadline_ms = read->deadline_ms;
         z->refs++;
         return q;
+}
+
+void zk_burst_begin(struct zk *z)
+{
+        (void)pthread_mutex_lock(&z->lock);
+        z->n_bursts++;
+        zk_unlock(z);
+}
+
+void zk_burst_end(struct zk *z)
+{
+        (void)pthread_mutex_lock(&z->lock);
+        z->n_bursts--;
+        zk_pump(z);
+        zk_unlock(z);
 }

@@ -157,6 +157,7 @@ struct zk {
         struct loop_task event_task;
         enum zk_event events[ZK_EVENT_RING];
         int n_events;
+        int n_bursts; /* that are being submitted */
         bool event_posted;
         int64_t own_sessions[ZK_OWN_SESSIONS];
         size_t n_own_sessions;

@@ -235,7 +235,8 @@ static void send_barrier(struct zk_req *read)
 
 void zk_pump(struct zk *z)
 {
-        while (z->state == ZKS_CONNECTED && !list_empty(&z->queue) && z->h->n_reqs < z->max_inflight) {
+        while (z->state == ZKS_CONNECTED && z->n_bursts == 0 && !list_empty(&z->queue) &&
+               z->h->n_reqs < z->max_inflight) {
                 struct zk_req *q = list_entry(z->queue.next, struct zk_req, node);
                 bool is_covered = z->barrier && q->serial <= z->barrier->serial;
 
