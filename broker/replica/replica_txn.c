@@ -93,7 +93,11 @@ int16_t partition_guard_error(const struct partition *p, const struct record_bat
          * records. The producer retries until it is aborted (txn/orphans.h). */
         if (known.txn_first_offset >= 0)
                 return KAFKA_NOT_ENOUGH_REPLICAS;
-        return known.marker_offset >= g->end_offset ? KAFKA_INVALID_TXN_STATE : KAFKA_NONE;
+        if (known.marker_offset < g->end_offset)
+                return KAFKA_NONE;
+        /* A marker voids the verification. If it was that abort, the producer's own transaction is still
+         * open. */
+        return known.epoch < b->producer_epoch ? KAFKA_NOT_ENOUGH_REPLICAS : KAFKA_INVALID_TXN_STATE;
 }
 
 int16_t partition_marker_error(const struct partition *p, const struct marker_write *w)

@@ -1,4 +1,5 @@
 /* One partition, driven directly: what the replica manager's own order of doing things would hide. */
+#include "replica/partition_internal.h"
 #include "replica_testing.h"
 
 #include <errno.h>
@@ -284,6 +285,10 @@ static void a_verification_is_void_after_a_marker_or_a_change_of_leader(void **s
         assert_int_equal(partition_log_append_coordinator(f->p->log, marker.data, marker.len, 5, 0, &info),
                          0);
         assert_int_equal(append_guarded(f->p, &guard), KAFKA_INVALID_TXN_STATE);
+        /* The marker has aborted an orphan of an earlier epoch, so the producer retries. */
+        assert_int_equal(partition_guard_error(
+                                 f->p, &(struct record_batch){.producer_id = 7, .producer_epoch = 1}, &guard),
+                         KAFKA_NOT_ENOUGH_REPLICAS);
         guard.end_offset = 1;
         apply(f->p, 2, 6);
         apply(f->p, 1, 7);
