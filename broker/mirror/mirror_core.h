@@ -38,9 +38,11 @@ struct mirror_node {
         char path[];
 };
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): `var` is a name that the macro declares. */
 #define mirror_for_each(var, siblings)                                                                       \
         for (struct mirror_node *var = list_entry((siblings)->next, struct mirror_node, sibling);            \
              &var->sibling != (siblings); var = list_entry(var->sibling.next, struct mirror_node, sibling))
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 struct mirror_core {
         struct map *nodes; /* by path */

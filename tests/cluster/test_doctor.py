@@ -63,11 +63,11 @@ class Doctor(ClusterCase):
 
     def test_the_token_on_disk_decides(self):
         token = self.cluster.dir / "rotated"
-        for loaded, on_disk, failures in ("a-secret", "wrong", {"rights"}), ("wrong", "a-secret", set()):
+        for loaded, on_disk, status, rights in ("a-secret", "wrong", 80, "failed"), ("wrong", "a-secret", 0, "ok"):
             token.write_text(loaded)
             self.start_sidecar({"admin.token.file": str(token)})
             token.write_text(on_disk)
-            self.assertEqual(self.failures(), failures, on_disk)
+            self.assertEqual(self.doctor(status)["rights"], rights, on_disk)
             self.stop_sidecar()
 
     def test_another_hosts_id_fails(self):
