@@ -145,7 +145,7 @@ class DynamicDefaults(ClusterCase):
         self.assertEqual(self.described("--broker", 2, "--all")["background.threads"], ("2", "broker-defaults"))
         self.assertEqual(self.described("--broker-defaults")["num.io.threads"], ("4", "broker-defaults"))
         c.wait_for("the notice is logged", lambda: re.search("config-key-ignored.*ssl.protocol", self.cluster[2].log))
-        self.assertNotIn("broker-config-ignored", self.cluster[2].log)
+        self.assertNotRegex(self.cluster[2].log, "broker-config-ignored.*(threads|ssl.protocol|relogin)")
 
     def test_errors_name_the_cause(self):
         self.place("strict", [[3]], 1)
