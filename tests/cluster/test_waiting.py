@@ -90,11 +90,12 @@ class InSync(WaitingCase):
 
     def test_the_log_says_which_request_was_late_and_why(self):
         # R72. At most one event of a kind a second is logged, and other requests may be slow, too.
+        # A request that lasts less than that second could be logged by each kind in turn, and never by both.
         t = self.topic([[self.leader, self.follower]])
         self.follower.freeze()
 
         def told():
-            self.answers(self.write(t, timeout_ms=500), t)
+            self.answers(self.write(t, timeout_ms=1100), t)
             events = [json.loads(line) for line in self.leader.log.splitlines() if '"request"' in line]
             late = {e["request"]: e for e in events if e["event"] == "produce-timed-out" and e["topic"] == t}
             both = [(late[e["request"]], e) for e in events if e["event"] == "request-slow" and e["request"] in late]
