@@ -193,6 +193,18 @@ class Chart(unittest.TestCase):
         self.assertIn({"name": "STEPDOWN_SASL_ENABLED_MECHANISMS", "value": "PLAIN,SCRAM-SHA-512"},
                       pod["spec"]["containers"][0]["env"])
 
+    def test_a_key_that_the_chart_overrides_is_reported(self):
+        for values, report in (
+            ({}, None),
+            ({"config": {"broker.rack": "b"}}, "broker.rack in config"),
+            ({"config": {"ssl.key.location": "/b"}}, "ssl.key.location in config"),
+            ({"config": {"sasl.enabled.mechanisms": "PLAIN"}}, "sasl.enabled.mechanisms in config"),
+            ({"sidecarConfig": {"stop.timeout": "1h"}}, "stop.timeout in sidecarConfig"),
+        ):
+            brokers = next(d for d in yaml.safe_load_all(template(EVERYTHING | values).stdout)
+                           if d and (d["kind"], d["metadata"]["name"]) == ("StatefulSet", "stepdown"))
+            self.assertEqual(brokers["metadata"]["annotations"].get("stepdown/overridden-keys"), report)
+
     def test_a_parent_chart_sets_labels_annotations_and_resources_everywhere(self):
         limits = {"limits": {"cpu": "3"}}
         parent = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -222,10 +234,6 @@ class Chart(unittest.TestCase):
             ({"replicas": "three"}, "replicas"),
             ({"replicas": 2}, "default.replication.factor in config exceeds replicas (2)"),
             ({"config": {"listeners": "SSL://:1"}}, "use tls, sasl and external"),
-            ({"racks": {"nodeLabel": "a"}, "config": {"broker.rack": "b"}}, "derives broker.rack"),
-            ({"tls": {"secretName": "a"}, "config": {"ssl.key.location": "/b"}}, "derives ssl.key.location"),
-            ({"sidecarConfig": {"stop.timeout": "1h"}}, "remove it from sidecarConfig"),
-            ({"sasl": {"secretName": "a"}, "config": {"sasl.enabled.mechanisms": "PLAIN"}}, "with SCRAM-SHA-512"),
             ({"external": {"serviceType": "Nodeport"}}, "LoadBalancer"),
             ({"roll": {"automatik": True}}, "automatik"),
             ({"affinity": {"nodeAfinity": {}}}, "nodeAfinity"),

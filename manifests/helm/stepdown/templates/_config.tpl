@@ -150,7 +150,9 @@ stepdown/{{ $name }}: {{ toJson $text }}
 - {name: STEPDOWN_SIDECAR_DRAIN_DEADLINE, value: {{ get .Values.sidecarConfig "drain.deadline" | default 0 | toJson | trimAll `"` | quote }}}
 {{- end }}
 {{- if .Values.sasl.secretName }}
-- {name: STEPDOWN_SASL_ENABLED_MECHANISMS, value: {{ get .Values.config "sasl.enabled.mechanisms" | default "SCRAM-SHA-256,SCRAM-SHA-512" | quote }}}
+{{- /* The brokers log in to each other with SCRAM-SHA-512. */}}
+{{- $mechanisms := get .Values.config "sasl.enabled.mechanisms" | toString }}
+- {name: STEPDOWN_SASL_ENABLED_MECHANISMS, value: {{ contains "SCRAM-SHA-512" $mechanisms | ternary $mechanisms "SCRAM-SHA-256,SCRAM-SHA-512" | quote }}}
 - {name: STEPDOWN_SASL_MECHANISM_INTER_BROKER_PROTOCOL, value: SCRAM-SHA-512}
 - name: STEPDOWN_SASL_JAAS_CONFIG
   value: ScramLoginModule required username="broker" password="$(BROKER_PASSWORD)";
@@ -161,4 +163,26 @@ stepdown/{{ $name }}: {{ toJson $text }}
 {{- range .Values.extraEnv }}
 - {{ toJson . }}
 {{- end }}
+{{- end }}
+
+{{/* The keys that a variable of the chart overrides. They are only reported, because chart 0.5.0 accepts them. */}}
+{{- define "stepdown.overriddenKeys" -}}
+{{- $keys := list }}
+{{- $spec := (include "stepdown.pod" . | fromYaml).spec }}
+{{- $variables := ternary dict (dict "STEPDOWN_BROKER_RACK" "") (empty .Values.racks.nodeLabel) }}
+{{- range concat (first $spec.containers).env (last $spec.initContainers).env }}
+{{- $_ := set $variables .name (.value | default "") }}
+{{- end }}
+{{- range .Values.extraEnv }}
+{{- $_ := unset $variables .name }}
+{{- end }}
+{{- range $file, $prefix := dict "config" "STEPDOWN_" "sidecarConfig" "STEPDOWN_SIDECAR_" }}
+{{- range $key, $value := get $.Values $file }}
+{{- $name := print $prefix (upper $key | replace "." "_") }}
+{{- if and $value (hasKey $variables $name) (ne (get $variables $name) (toJson $value | trimAll `"`)) }}
+{{- $keys = append $keys (printf "%s in %s" $key $file) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- join ", " $keys }}
 {{- end }}

@@ -17,27 +17,6 @@
 {{- end }}
 {{- end }}
 
-{{- /* A variable takes precedence over the files, so none of the chart's own may contradict them. */}}
-{{- $spec := (include "stepdown.pod" . | fromYaml).spec }}
-{{- $variables := ternary dict (dict "STEPDOWN_BROKER_RACK" "") (empty .Values.racks.nodeLabel) }}
-{{- range concat (first $spec.containers).env (last $spec.initContainers).env }}
-{{- $_ := set $variables .name (.value | default "") }}
-{{- end }}
-{{- range .Values.extraEnv }}
-{{- $_ := unset $variables .name }}
-{{- end }}
-{{- range $file, $prefix := dict "config" "STEPDOWN_" "sidecarConfig" "STEPDOWN_SIDECAR_" }}
-{{- range $key, $value := get $.Values $file }}
-{{- $name := print $prefix (upper $key | replace "." "_") }}
-{{- if and $value (hasKey $variables $name) (ne (get $variables $name) (toJson $value | trimAll `"`)) }}
-{{- fail (printf "the chart derives %s from its other values, so remove it from %s, where it has no effect" $key $file) }}
-{{- end }}
-{{- end }}
-{{- end }}
-{{- if and .Values.sasl.secretName (not (contains "SCRAM-SHA-512" (get $variables "STEPDOWN_SASL_ENABLED_MECHANISMS" | default "SCRAM-SHA-512"))) }}
-{{- fail "the brokers log in to each other with SCRAM-SHA-512: add it to sasl.enabled.mechanisms in config" }}
-{{- end }}
-
 {{- $replicas := int .Values.replicas }}
 {{- range list "default.replication.factor" "min.insync.replicas" }}
 {{- if and $replicas (gt (int (get $.Values.config .)) $replicas) }}

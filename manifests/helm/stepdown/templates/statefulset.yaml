@@ -11,6 +11,9 @@ metadata:
     stepdown/roll-job: stepdown-roll-{{ include "stepdown.jobSuffix" . }}
     stepdown/roll-automatic: {{ (.Values.roll).automatic | default false | quote }}
     stepdown/roll-resources: {{ include "stepdown.jobResources" . | quote }}
+    {{- with include "stepdown.overriddenKeys" . }}
+    stepdown/overridden-keys: {{ quote . }}
+    {{- end }}
     {{- if not .Values.zookeeper.connect }}
     stepdown/zookeeper: stepdown-zookeeper
     {{- end }}
