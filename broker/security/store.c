@@ -113,18 +113,22 @@ static int reload_quotas(struct security_store *s)
         return 0;
 }
 
+/* Quotas protect no data, so clients are served even if they cannot be loaded. */
+static void retry_quotas(struct security_store *s, const char *why, int r)
+{
+        slog_warning("quota-load-failed",
+                     "cannot load the client quotas; keeping the previous ones and retrying",
+                     SL_STR("why", why), SL_ERR(r));
+        s->stale |= MIRROR_CLIENTS;
+        loop_timer_arm(s->timer, r == -EPERM ? DENIED_RETRY_MS : RETRY_MS, 0);
+}
+
 static int reload_clients(struct security_store *s)
 {
         int r = s->o.needs_users ? reload_users(s) : 0, quotas_r = reload_quotas(s);
 
-        /* Quotas protect no data, so clients are served even if they cannot be loaded. */
-        if (quotas_r < 0) {
-                slog_warning("quota-load-failed",
-                             "cannot load the client quotas; keeping the previous ones and retrying",
-                             SL_STR("why", why_unloaded(quotas_r)), SL_ERR(quotas_r));
-                s->stale |= MIRROR_CLIENTS;
-                loop_timer_arm(s->timer, quotas_r == -EPERM ? DENIED_RETRY_MS : RETRY_MS, 0);
-        }
+        if (quotas_r < 0)
+                retry_quotas(s, why_unloaded(quotas_r), quotas_r);
         return r;
 }
 
@@ -140,6 +144,8 @@ static int load(struct security_store *s, enum mirror_scope scope, int (*reload)
         s->stale &= ~(unsigned)scope;
         sync_r = mirror_sync(s->mirror, &sync);
         *loaded = sync.version;
+        if (sync_r < 0 && scope == MIRROR_CLIENTS)
+                retry_quotas(s, sync.why, sync_r);
         r = sync_r ?: reload(s);
         if (r == 0)
                 return 0;
