@@ -1,5 +1,7 @@
 /* What `stepdown roll` reads: brokers' and controllers' answers, the API server's, its own state file. */
+#include "base/json_get.h"
 #include "cli/roll/kube_api.h"
+#include "cli/roll/pod_trial_core.h"
 #include "cli/roll/roll_check.h"
 #include "cli/roll/roll_record.h"
 #include "cli/roll/roll_watch.h"
@@ -47,6 +49,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
                 (void)!roll_parse_life(o, 1, &life);
                 (void)!roll_forecast_parse(o, SINGLE_REFUSE, &forecast);
                 (void)!kube_parse_set(o, &set);
+                json_decref(pod_trial_build(o, o));
+                (void)pod_trial_judge(403, json_get_text(o, "message"), o);
                 if (pod_parse(o, &pod) == 0)
                         (void)(pod_is_at(&pod, "broker-1.x") || pod_is_foreign_host(&pod, pod.revision));
         }
