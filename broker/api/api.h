@@ -62,9 +62,9 @@ struct api_env {
         /* A client needs a coordinator's topic. [any thread] */
         void (*want_topic)(enum internal_topic topic, void *userdata);
         /* Have the configuration of these topics ready, then call @fn on the control loop, at once or later
-         * (KAFKA-9769). Called on the control loop. -ENOMEM: @fn is not called. */
-        int (*prepare_topics)(const struct api_topic *topics, size_t n, void (*fn)(void *fn_userdata),
-                              void *fn_userdata, void *userdata);
+         * (KAFKA-9769). Called on the control loop. */
+        void (*prepare_topics)(const struct api_topic *topics, size_t n, void (*fn)(void *fn_userdata),
+                               void *fn_userdata, void *userdata);
         /* Tell the settings that @req asks for: @fn with a response in @a, once, any thread; NULL: out of
          * memory. */
         void (*describe_configs)(const struct describe_configs_request *req, struct arena *a,

@@ -306,7 +306,9 @@ void api_handle_leader_and_isr(struct api_request *r)
         size_t n = 0;
         struct api_topic *topics = topics_of(r, &n);
 
-        if (!topics || env->prepare_topics(topics, n, apply_leader_and_isr, r, env->userdata) < 0)
+        if (topics)
+                env->prepare_topics(topics, n, apply_leader_and_isr, r, env->userdata);
+        else
                 reply_control(r, -ENOMEM, NULL);
 }
 

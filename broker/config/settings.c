@@ -169,8 +169,8 @@ static const struct setting topic_settings[] = {
          "log.roll.jitter.ms", NULL, NULL, NULL},
         {"segment.ms", SETTING_INT64, STORE_INT64, TOPIC(log.segment_ms), 1, INT64_MAX, "604800000",
          "log.roll.ms", NULL, NULL, NULL},
-        {"unclean.leader.election.enable", SETTING_BOOL, STORE_WORD, TOPIC(unclean_leader_election), 0, 0,
-         "false", "unclean.leader.election.enable", bools, NULL, NULL},
+        {"unclean.leader.election.enable", SETTING_BOOL, STORE_NOT, 0, 0, 0, "false",
+         "unclean.leader.election.enable", bools, NULL, NULL},
 };
 
 static_assert(ARRAY_SIZE(topic_settings) <= TOPIC_SETTINGS_MAX, "raise TOPIC_SETTINGS_MAX");
@@ -434,8 +434,6 @@ static void store(const struct setting *s, const char *value, const struct value
                 *(int64_t *)at = MAX(v->number, INT64_C(-1));
         else if (s->store == STORE_DOUBLE)
                 *(double *)at = strtod(v->text, NULL);
-        else if (s->store == STORE_WORD)
-                *(const char **)at = s->choices[v->number];
         else if (s->store == STORE_TEXT)
                 *(const char **)at = value;
 }

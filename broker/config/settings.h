@@ -20,8 +20,7 @@ enum setting_type { /* the numbers are Kafka's, of DescribeConfigs (KIP-226, KIP
 };
 
 struct topic_config {
-        int32_t min_insync_replicas;         /* 0: the broker's default */
-        const char *unclean_leader_election; /* "true", "false", or NULL for the default */
+        int32_t min_insync_replicas; /* 0: the broker's default */
         struct log_config log;
         /* KIP-73: "p:b,p:b" or "*"; NULL: none. Borrowed from the text they were read from. */
         const char *leader_throttled, *follower_throttled;
@@ -48,7 +47,6 @@ enum setting_store {
         STORE_INT64,
         STORE_DOUBLE,
         STORE_TEXT,
-        STORE_WORD, /* the matching entry of `choices` */
         STORE_CLEANUP,
         STORE_CHOICE
 };
@@ -56,7 +54,7 @@ enum setting_store {
 struct setting {
         const char *name;
         enum setting_type type;
-        enum setting_store store; /* STORE_NOT: valid in Kafka, without effect on this broker */
+        enum setting_store store; /* STORE_NOT: without effect, or read by mirror/effective_core.c */
         size_t offset;            /* in struct topic_config or struct broker_dynamic */
         int64_t min, max;         /* of whole numbers */
         const char *default_text;

@@ -2,6 +2,7 @@
  * controller both decide by it. */
 #pragma once
 
+#include "base/replication_settings.h"
 #include "mirror/mirror_core.h"
 
 enum settings_layer { LAYER_CLUSTER, LAYER_BROKER, LAYER_TOPIC, N_LAYERS }; /* the later one wins */
@@ -21,15 +22,6 @@ int settings_view_take(const struct mirror_core *c, const char *topic, struct se
 void settings_view_done(struct settings_view *v);
 /* The `version` that the topic's layer would have. */
 uint64_t settings_topic_version(const struct mirror_core *c, const char *topic);
-
-/* What acknowledgements, elections and stops depend on. */
-struct replication_settings {
-        int32_t min_isr;
-        bool min_isr_unknown; /* it is only the last value, or a default */
-        bool sets_min_isr;    /* the topmost layer does */
-        bool unclean;
-        const char *invalid; /* a key with an invalid value in the topmost layer, or NULL */
-};
 
 struct replication_settings replication_overlay(struct replication_settings below,
                                                 const struct layer_view *layer);

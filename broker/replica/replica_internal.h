@@ -25,8 +25,7 @@ struct replica_endpoint {
 };
 
 struct topic_config {
-        int32_t min_isr; /* <= 0: default */
-        bool unclean_leader_election, min_isr_unknown;
+        struct replication_settings replication;
         bool is_used; /* only for replica_drop_unused_configs() */
         struct log_config log;
         const char *leader_throttled, *follower_throttled; /* in text; NULL: none */
@@ -73,7 +72,6 @@ struct replica_manager {
         _Atomic uint64_t backlog_position; /* backlog.c, as is the next */
         _Atomic int64_t backlog_moved_ms;
         _Atomic uint64_t redirected[4096]; /* hashes of recent redirects, see take_redirect() */
-        atomic_bool settings_unknown;      /* false spares replica_has_unknown_settings() its search */
         atomic_bool controller_transfers;  /* according to its latest LeaderAndIsr */
         int32_t controller_epoch;          /* control thread: the highest seen */
         struct buf said; /* control thread: lines of the state-change log, not yet handed over */

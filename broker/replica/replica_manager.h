@@ -12,6 +12,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/replication_settings.h"
 #include "log/log_manager.h"
 #include "log/read_attempt.h"
 #include "replica/marker_write.h"
@@ -142,10 +143,8 @@ int64_t replica_manager_transfer_ms(struct replica_manager *m);
 void replica_manager_check_dirs(struct replica_manager *m);
 /* Configuration of one topic, known or not yet known; copied. */
 struct replica_topic_config {
-        int32_t min_isr; /* <= 0: the default */
-        bool unclean_leader_election;
-        bool min_isr_unknown;         /* acks=all then needs all replicas */
-        const struct log_config *log; /* NULL: the defaults */
+        struct replication_settings replication; /* a min_isr of 0 is the default */
+        const struct log_config *log;            /* NULL: the defaults */
         /* KIP-73: lists as in base/throttled_list.h; NULL: none. */
         const char *leader_throttled, *follower_throttled;
 };

@@ -108,12 +108,9 @@ static void configure(struct replica_manager *m, struct partition *p)
         c = map_get_str(m->topic_configs, p->topic);
         if (c) {
                 log = c->log;
-                unclean = c->unclean_leader_election;
-                min_isr = c->min_isr > 0 ? c->min_isr : min_isr;
-                if (c->min_isr_unknown) {
-                        min_isr = INT32_MAX; /* all replicas satisfy any value */
-                        atomic_store(&m->settings_unknown, true);
-                }
+                unclean = c->replication.unclean;
+                /* All replicas satisfy any value. */
+                min_isr = c->replication.min_isr_unknown ? INT32_MAX : c->replication.min_isr ?: min_isr;
                 leader = throttled_list_has(c->leader_throttled, p->index, self);
                 follower = throttled_list_has(c->follower_throttled, p->index, self);
         }
@@ -234,9 +231,7 @@ static int put_topic_config(struct replica_manager *m, const char *topic,
         if (!c)
                 return -ENOMEM;
         at = c->text;
-        c->min_isr = from->min_isr;
-        c->min_isr_unknown = from->min_isr_unknown;
-        c->unclean_leader_election = from->unclean_leader_election;
+        c->replication = from->replication;
         c->log = from->log ? *from->log : m->options.log_defaults;
         c->leader_throttled = put_text(&at, from->leader_throttled);
         c->follower_throttled = put_text(&at, from->follower_throttled);
@@ -293,35 +288,20 @@ void replica_drop_unused_configs(struct replica_manager *m)
         pthread_rwlock_unlock(&m->map_lock);
 }
 
-static bool lacks_min_isr(struct replica_manager *m, const char *topic)
-{
-        const struct topic_config *c;
-        bool lacks;
-
-        pthread_rwlock_rdlock(&m->map_lock);
-        c = map_get_str(m->topic_configs, topic);
-        lacks = c && c->min_isr_unknown;
-        pthread_rwlock_unlock(&m->map_lock);
-        return lacks;
-}
-
+/* Only this thread changes the settings, so it needs no map_lock, which must not precede the metadata's. */
 bool replica_has_unknown_settings(struct replica_manager *m)
 {
-        struct replica_snapshot s;
-        bool unknown = false, matters = false;
+        const struct topic_config *c;
+        size_t cursor = 0, len;
+        const void *name;
+        bool found = false;
 
-        if (!atomic_load(&m->settings_unknown) || replica_snapshot(m, &s) < 0)
-                return atomic_load(&m->settings_unknown);
-        for (size_t i = 0; i < s.n && !matters; i++) {
-                if (!lacks_min_isr(m, s.items[i]->topic))
-                        continue;
-                unknown = true;
-                /* A topic that a person has erased from ZooKeeper keeps its logs, but no stop can harm it. */
-                matters = metadata_cache_partition_count(m->metadata, wire_str(s.items[i]->topic)) > 0;
-        }
-        replica_snapshot_free(&s);
-        atomic_store(&m->settings_unknown, unknown);
-        return matters;
+        /* A topic that a person has erased from ZooKeeper keeps its logs, but no stop can harm it. */
+        while (!found && map_next(m->topic_configs, &cursor, &name, &len, (void **)&c))
+                found = c->replication.min_isr_unknown &&
+                        metadata_cache_partition_count(m->metadata, (struct wire_str){name, (int32_t)len}) >
+                                0;
+        return found;
 }
 
 /* --- endpoints --- */

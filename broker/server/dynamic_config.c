@@ -17,15 +17,12 @@ void server_log_defaults(const struct broker_config *c, struct log_config *ret)
 
 static int apply(struct server *s, const char *topic, const struct layer_view *own)
 {
-        const struct replication_settings replication = replication_overlay(s->replication_defaults, own);
         enum internal_topic internal = internal_topic_find(wire_str(topic));
         struct topic_config c = s->topic_defaults;
         bool own_unknown = layered_topic(topic, own, &c);
         struct log_config log = c.log;
         const struct replica_topic_config config = {
-                .unclean_leader_election = replication.unclean,
-                .min_isr = replication.min_isr,
-                .min_isr_unknown = replication.min_isr_unknown,
+                .replication = replication_overlay(s->replication_defaults, own),
                 .log = &log,
                 .leader_throttled = c.leader_throttled,
                 .follower_throttled = c.follower_throttled,

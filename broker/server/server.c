@@ -396,13 +396,12 @@ static void new_producer_ids(void (*fn)(int r, int64_t first, int32_t n, void *f
         }
 }
 
-static int prepare_topics(const struct api_topic *topics, size_t n, void (*fn)(void *fn_userdata),
-                          void *fn_userdata, void *userdata)
+static void prepare_topics(const struct api_topic *topics, size_t n, void (*fn)(void *fn_userdata),
+                           void *fn_userdata, void *userdata)
 {
         struct server *s = userdata;
 
         subscription_add(s->settings, topics, n, fn, fn_userdata);
-        return 0;
 }
 
 static void topic_left(void *userdata, const char *topic)

@@ -58,14 +58,13 @@ static void zk_offsets(struct group_request *q, void *userdata)
         group_coordinator_submit(c->groups, q);
 }
 
-static int prepare_topics(const struct api_topic *topics, size_t n, void (*fn)(void *fn_userdata),
-                          void *fn_userdata, void *userdata)
+static void prepare_topics(const struct api_topic *topics, size_t n, void (*fn)(void *fn_userdata),
+                           void *fn_userdata, void *userdata)
 {
         (void)userdata;
         for (size_t i = 0; i < n; i++)
                 FUZZ_CHECK(topics[i].name);
         fn(fn_userdata);
-        return 0;
 }
 
 static void describe_configs(const struct describe_configs_request *req, struct arena *a,

@@ -118,14 +118,13 @@ struct fixture {
         int32_t controller_epoch;
 };
 
-static int prepare_topics(const struct api_topic *topics, size_t n, void (*fn)(void *fn_userdata),
-                          void *fn_userdata, void *userdata)
+static void prepare_topics(const struct api_topic *topics, size_t n, void (*fn)(void *fn_userdata),
+                           void *fn_userdata, void *userdata)
 {
         (void)topics;
         (void)n;
         (void)userdata;
         fn(fn_userdata);
-        return 0;
 }
 
 static void set_up(struct fixture *f)

@@ -105,11 +105,10 @@ static void ask_for_small_segments(struct node *n, bool retain)
         log.retention_bytes = 3000;
         log.cleanup = retain ? CLEANUP_DELETE : 0;
         log.index_interval_bytes = 100;
-        assert_int_equal(
-                replica_manager_set_topic_config(
-                        n->rm, TOPIC,
-                        &(struct replica_topic_config){.unclean_leader_election = true, .log = &log}),
-                0);
+        assert_int_equal(replica_manager_set_topic_config(
+                                 n->rm, TOPIC,
+                                 &(struct replica_topic_config){.replication.unclean = true, .log = &log}),
+                         0);
 }
 
 static void start(struct peer *p)

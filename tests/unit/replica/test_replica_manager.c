@@ -202,17 +202,17 @@ static void min_isr_of_a_topic_counts(void **state)
 
         assert_int_equal(lai(n, &(struct lai){.leader = 1, .epoch = 5, .isr = only_me, .n_isr = 1}),
                          KAFKA_NONE);
-        assert_int_equal(
-                replica_manager_set_topic_config(n->rm, TOPIC, &(struct replica_topic_config){.min_isr = 1}),
-                0);
+        assert_int_equal(replica_manager_set_topic_config(
+                                 n->rm, TOPIC, &(struct replica_topic_config){.replication.min_isr = 1}),
+                         0);
         outcome_init(&o);
         produce(n, -1, 60000, &o);
         outcome_await(&o);
         assert_int_equal(produced(&o)->error_code, KAFKA_NONE);
         outcome_done(&o);
-        assert_int_equal(
-                replica_manager_set_topic_config(n->rm, TOPIC, &(struct replica_topic_config){.min_isr = 3}),
-                0);
+        assert_int_equal(replica_manager_set_topic_config(
+                                 n->rm, TOPIC, &(struct replica_topic_config){.replication.min_isr = 3}),
+                         0);
         assert_int_equal(produce_now(n, -1), KAFKA_NOT_ENOUGH_REPLICAS);
 }
 
@@ -229,9 +229,9 @@ static void a_committed_shrink_below_min_isr_answers_after_append(void **state)
         assert_int_equal(lai(n, &(struct lai){.leader = 1, .epoch = 6, .isr = only_me, .n_isr = 1}),
                          KAFKA_NONE);
         assert_false(outcome_arrived(&o)); /* KAFKA-15583: the HW stands */
-        assert_int_equal(
-                replica_manager_set_topic_config(n->rm, TOPIC, &(struct replica_topic_config){.min_isr = 1}),
-                0);
+        assert_int_equal(replica_manager_set_topic_config(
+                                 n->rm, TOPIC, &(struct replica_topic_config){.replication.min_isr = 1}),
+                         0);
         outcome_await(&o); /* now it moves, once the lone leader has synced */
         assert_int_equal(produced(&o)->error_code, KAFKA_NONE);
         outcome_done(&o);

@@ -24,7 +24,7 @@ static int setup(void **state)
 
 static void throttle(struct node *n, const char *leaders, int64_t rate)
 {
-        const struct replica_topic_config c = {.min_isr = 1, .leader_throttled = leaders};
+        const struct replica_topic_config c = {.replication.min_isr = 1, .leader_throttled = leaders};
 
         assert_int_equal(replica_manager_set_topic_config(n->rm, TOPIC, &c), 0);
         replica_manager_set_throttles(n->rm, rate, MANY);
