@@ -19,7 +19,7 @@ from judge import Span
 from witnesses import Witnesses
 
 OPERATIONS = ("stop", "restart", "drain", "roll", "demote", "decommission", "shutdown")
-STATES = ("healthy", "behind", "dead", "drained", "catching-up", "reassigning")
+STATES = ("healthy", "behind", "dead", "drained", "catching-up", "reassigning", "stuck")
 EVENTS = ("none", "crash-this", "crash-other", "crash-controller", "expire-this", "expire-other", "expire-controller",
           "expire-all", "restart-sidecar", "restart-hook")
 
@@ -407,5 +407,5 @@ class Crossing:
     def record_unplanned_expiries(self):
         for broker, began, ended in self.rig.expiries():
             if not any(f.broker == broker and f.began < ended and began < f.ended for f in self.history.failures):
-                self.console.note(f"broker {broker} lost its session {now() - ended:.0f} s ago, unplanned")
+                self.console.note(f"broker {broker} lost its session or stepped down {now() - ended:.0f} s ago")
                 self.history.failures.append(Span(broker, began, ended))

@@ -146,6 +146,9 @@ def cause_of_loss(h: History, write: Write) -> Span | None:
     # A stop must report its broker's failure during the drain, but cannot know what an earlier one cost.
     if earlier := [f for f in failures if f.broker == write.broker and f.began < covered_from]:
         return earlier[0]
+    # Such a stop claims no transfer, so its successor may never have had the record.
+    if own_stop and not own_stop.is_protected and own_stop.record.get("records_at_risk") is None:
+        return own_stop
     # A successor may have received the record and then failed. It cannot have if the first leader failed before.
     handed_over_by = min((f.began for f in failures if f.broker == write.broker), default=math.inf)
     for other in failures + [s for s in stops if not s.is_protected]:

@@ -55,6 +55,7 @@ class Rig:
         """@job numbers the rigs that exist at the same time."""
         self.cluster = ChrootedCluster(directory, build)
         self.cluster.servers, self.cluster.host_offset = shared, job * MAX_BROKERS
+        self.broken_link = ()
 
     def up(self, brokers):
         self.cluster.up(brokers, True, BROKER_CONFIG, SIDECAR_CONFIG)
@@ -79,6 +80,10 @@ class Rig:
     def slow_links(self, bytes_per_second):
         return network.slowing(self.cluster.brokers, bytes_per_second)
 
+    def block_link(self, follower, leader):
+        self.broken_link = (follower, leader)
+        return network.blocking([(follower, leader)])
+
     def wait_sessions(self, what, brokers, condition):
         with ZooKeeperClient(self.cluster.servers[0], 60) as zk:
             c.wait_for(what, lambda: all(condition(b, zk.session_of(f"/{self.cluster.dir.name}/brokers/ids/{b.id}"))
@@ -95,9 +100,17 @@ class Rig:
         self.wait_sessions("the brokers register again", brokers, lambda b, session: session or not b.running())
 
     def expiries(self):
-        """(broker ID, began, ended) of every lost session, because an overloaded machine causes some too."""
+        """(broker ID, began, ended) of every lost session, because an overloaded machine causes some too.
+
+        The end of a broken link that steps down as isolated has failed in the same way.
+        """
         for broker in self.cluster.brokers:
-            for line in broker.log.split("\n")[:-1]:
-                if '"event":"zk-session-over"' in line:
-                    at = datetime.fromisoformat(json.loads(line)["time"]).timestamp() - time.time() + time.monotonic()
-                    yield broker.id, at - SESSION_S, at
+            yield from ((broker.id, at - SESSION_S, at) for at in times_of(broker, "zk-session-over"))
+        for broker in self.broken_link:
+            yield from ((broker.id, at, at + SESSION_S) for at in times_of(broker, "broker-unhealthy"))
+
+
+def times_of(broker, event):
+    """On the monotonic clock."""
+    return [datetime.fromisoformat(json.loads(line)["time"]).timestamp() - time.time() + time.monotonic()
+            for line in broker.log.split("\n")[:-1] if f'"event":"{event}"' in line]

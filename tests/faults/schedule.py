@@ -16,8 +16,10 @@ from pathlib import Path
 import cluster as c
 from controller_history import History
 from faults import FAULTS, PLANNED, SESSION_S, Faults, describe, plan
+from ledgers import Compacted, Kept
 from life import Elections
 from loaded_cluster import LoadedCluster, require
+from lost_settings import SETTINGS, Overdue, SettingsFaults
 from network import NamespacedCluster
 from pauses import JUDGES, PAUSES, PausableCluster, Pauses
 from racks import RACKS, RackedCluster, RackFaults
@@ -36,6 +38,7 @@ MODES = {
     "pauses": (PAUSES, Pauses, PausableCluster, JUDGES),
     "racks": (RACKS, RackFaults, RackedCluster, WORKLOADS),
     "storage": (STORAGE, StorageFaults, StorageCluster, LEDGERS),
+    "settings": (SETTINGS, SettingsFaults, StorageCluster, (Kept, Compacted, Overdue)),
     "restores": (RESTORES, RestoreFaults, RestoredCluster, (Orders,)),
 }
 

@@ -15,6 +15,7 @@ from faults import FAULTS, PLANNED, plan
 from harness import ClusterCase
 from ledgers import Compacted, Kept
 from loaded_cluster import LoadedCluster
+from lost_settings import SETTINGS
 from racks import RACKS
 from restores import RESTORES
 from sickness import SICKNESS
@@ -27,6 +28,7 @@ SICK_SEEDS = (16, 17, 53, 74, 147, 196)
 PLANNED_SEEDS = (2, 3, 9)
 RACK_SEEDS = (1, 6, 14)
 STORAGE_SEEDS = (1, 4, 9, 12, 19, 27, 66)
+SETTINGS_SEEDS = (2, 8, 33)
 RESTORE_SEEDS = (918, 2, 11, 269)
 STEPS = 3
 QUICK = 3  # ./check runs only the first schedules, and ./check --all also the others
@@ -35,7 +37,7 @@ QUICK = 3  # ./check runs only the first schedules, and ./check --all also the o
 class FixedSchedules(unittest.TestCase):
     def test_seeds_cover_every_choice_of_every_fault(self):
         for table, seeds in ((FAULTS, SEEDS), (SICKNESS, SICK_SEEDS), (PLANNED, PLANNED_SEEDS), (RACKS, RACK_SEEDS),
-                             (STORAGE, STORAGE_SEEDS), (RESTORES, RESTORE_SEEDS)):
+                             (STORAGE, STORAGE_SEEDS), (SETTINGS, SETTINGS_SEEDS), (RESTORES, RESTORE_SEEDS)):
             wanted = {(name, key, value) for name, (_, choices) in table.items() for key in choices
                       for value in choices[key]}
             covered = {(name, *choice) for seed in seeds for name, chosen in plan(seed, STEPS, table)[1]
@@ -63,6 +65,9 @@ class FixedSchedules(unittest.TestCase):
 
     def test_the_other_storage_schedules(self):
         self.run_schedules(STORAGE_SEEDS[2:], "--storage")
+
+    def test_erased_settings_and_missed_deletions(self):
+        self.run_schedules(SETTINGS_SEEDS, "--settings")
 
     def test_a_restored_zookeeper_costs_no_record_and_opens_no_access(self):
         self.run_schedules(RESTORE_SEEDS[:1], "--restores")

@@ -59,6 +59,11 @@ class Records(Case):
         self.expect("protected-loss", failures=[Span(2, 15, 18)], views=[view(14, leader=3)])
         self.expect("protected-loss", failures=[Span(1, 12, 18), Span(2, 12, 18)], views=[view(17, leader=2)])
 
+    def test_a_successor_does_not_answer_for_records_whose_transfer_is_unknown(self):
+        successor, views = stop(unprotected(0), broker=2), [view(14, leader=2)]
+        self.expect(stops=[stop(unprotected()), successor], views=views)
+        self.expect("understated-risk", stops=[stop(), successor], views=views)
+
     def test_a_report_covers_only_its_own_broker(self):
         self.expect("unexplained-loss", stops=[stop(unprotected(), broker=2)])
 

@@ -87,6 +87,7 @@ DEFERRED = {
     "faults/test_faults": [
         "FixedSchedules.test_the_other_schedules",
         "FixedSchedules.test_the_other_storage_schedules",
+        "FixedSchedules.test_erased_settings_and_missed_deletions",
         "FixedSchedules.test_the_other_restores",
         "FixedSchedules.test_demotions_and_concurrent_stops_keep_every_partition_writable",
         "FixedSchedules.test_planned_operations_lose_no_record_written_with_acks_1",
