@@ -14,7 +14,7 @@
 static void list_replicas(struct node *n, const char *list)
 {
         const struct replica_topic_config c = {
-                .min_isr = 1, .leader_throttled = list, .follower_throttled = list};
+                .replication.min_isr = 1, .leader_throttled = list, .follower_throttled = list};
 
         assert_int_equal(replica_manager_set_topic_config(n->rm, TOPIC, &c), 0);
 }
