@@ -46,6 +46,19 @@ void proof_note_followers(struct stop_proof *p, int64_t leaders, int64_t unrepli
                 p->exposed = unreplicated > 0 ? leaders : 0;
 }
 
+bool proof_has_led(const struct stop_proof *p, int64_t leaders)
+{
+        /* A broker that was offline before its stop began has never been seen with any. */
+        return leaders == PROOF_UNKNOWN ? p->leads : leaders > 0;
+}
+
+void proof_note_fencing(struct stop_proof *p, int64_t leaders)
+{
+        /* No earlier reading limits the loss, because a fenced leader still acknowledges acks=1 writes. */
+        if (proof_has_led(p, leaders))
+                p->abandoned = PROOF_UNKNOWN;
+}
+
 void proof_merge(struct stop_proof *p, const struct stop_proof *other)
 {
         if (!other->has_begun)

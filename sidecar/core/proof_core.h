@@ -34,9 +34,12 @@ void proof_note(struct stop_proof *p, struct proof_sighting seen);
 /* The broker has not responded. If it never has, the stop answers for the whole life of its process. */
 void proof_note_silence(struct stop_proof *p);
 /* Apache Kafka counts nothing, so its driver's responses stand in: the broker has @leaders, whose followers
- * lack
- * @unreplicated records. Both may be PROOF_UNKNOWN. */
+ * lack @unreplicated records. Both may be PROOF_UNKNOWN. */
 void proof_note_followers(struct stop_proof *p, int64_t leaders, int64_t unreplicated);
+/* Whether the broker may have had leaders, given the cluster's last count, which may be PROOF_UNKNOWN. */
+bool proof_has_led(const struct stop_proof *p, int64_t leaders);
+/* Apache Kafka has fenced the broker before the verdict. @leaders: the last count before that. */
+void proof_note_fencing(struct stop_proof *p, int64_t leaders);
 /* A caller with the proof @other joins the stop of @p, which then covers both. */
 void proof_merge(struct stop_proof *p, const struct stop_proof *other);
 /* The records at risk, given the number that the controller has @counted. Both may be PROOF_UNKNOWN. */

@@ -346,6 +346,16 @@ static void note_followers(struct drain_run *run, int32_t leaders)
         proof_note_followers(&run->request.proof, leaders, may_elect ? 0 : unreplicated);
 }
 
+static void note_fencing(struct drain_run *run, const struct controller_result *res)
+{
+        /* The driver also reports a fenced broker that still votes, or that has returned already. */
+        bool is_fenced = res->unknown_broker || json_is_true(json_object_get(res->json, "fenced"));
+
+        /* A Stepdown broker counts what it abandons. After the verdict, the broker is expected to leave. */
+        if (is_fenced && run->config->broker_kind == BROKER_KAFKA && drain_phase_is_active(run->core.state))
+                proof_note_fencing(&run->request.proof, run->core.remaining);
+}
+
 static void on_controller(const struct controller_result *res, void *userdata)
 {
         struct drain_event ev = {
@@ -357,6 +367,7 @@ static void on_controller(const struct controller_result *res, void *userdata)
         note_host_ruling(run, res->ruling, &ev);
         run->status.queue = res->queue;
         run->status.unreplicated = unreplicated_from_json(res->json);
+        note_fencing(run, res);
         if (res->affected)
                 run->status.affected = *res->affected;
         if (res->error < 0) {

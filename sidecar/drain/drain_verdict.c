@@ -7,8 +7,7 @@
 /* Whether the broker stops, or has died, without proof that it had transferred every leader. */
 static bool leaves_leaders(const struct drain_status *s)
 {
-        /* A broker that was offline before its stop began has never been seen with any. */
-        bool has_led = s->remaining == DRAIN_UNKNOWN ? s->proof.leads : s->remaining > 0;
+        bool has_led = proof_has_led(&s->proof, s->remaining);
         /* With these verdicts the leaders stay on purpose, and the cluster counts what their followers lack.
          */
         bool is_counted = s->state == DRAIN_CLUSTER_STOP || s->state == DRAIN_CLEARED;

@@ -77,6 +77,29 @@ class LogEnds(unittest.TestCase):
 
         self.assertEqual(self.wait_through(elect), ("records_at_risk", None))
 
+    def fence_in_queue(self):
+        """The stop's status, if its broker is fenced and returns with a truncated log."""
+        self.fleet.sidecar(1)
+        c.wait_for("the slot has a record", lambda: self.kafka.records)
+        self.assertEqual(self.fleet.run(4, "drain", "--wait", "--before-stop", "--restart").returncode, 0)
+        stop = self.fleet.begin_stop(1)
+        c.wait_for("the stop waits", lambda: self.fleet.get(1, "/status").get("ruling_cause") == "slot_held")
+        self.kafka.set_fenced(1)
+        c.wait_for("the stop notices", lambda: (self.fleet.get(1, "/status").get("proof") or {}).get("abandoned"))
+        self.set_ends(60, 60, 60)
+        self.kafka.set_fenced(None)
+        self.assertEqual(self.fleet.run(4, "drain", "--undo").returncode, 0)
+        self.assertEqual(stop.wait(120), 0)
+        status = self.fleet.get(1, "/status")
+        return status["gap"], status["records_at_risk"]
+
+    def test_a_leader_that_is_fenced_in_the_queue_is_unprotected(self):
+        self.assertEqual(self.fence_in_queue(), ("records_at_risk", None))
+
+    def test_a_fenced_leader_that_still_votes_is_unprotected(self):
+        self.kafka.voters += (1,)
+        self.assertEqual(self.fence_in_queue(), ("records_at_risk", None))
+
     def stop_in_shutdown(self):
         return json.loads(self.fleet.run(1, "drain", "--wait", "--before-stop", "--cluster-shutdown", "--json").stdout)
 

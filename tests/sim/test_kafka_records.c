@@ -90,6 +90,20 @@ static void a_holder_whose_stop_becomes_unsafe_releases_the_slot_unless_it_has_a
         }
 }
 
+static void a_fencing_that_has_passed_is_told_from_a_preferred_election(void **state)
+{
+        (void)state;
+        (void)stop(1);
+        assert_false(step_shows_fencing(&clients[1].step));
+        kafka.now.partitions[0].leader = kafka.now.partitions[0].order[1];
+        (void)stop(1);
+        assert_true(step_shows_fencing(&clients[1].step));
+        kafka.now.partitions[0].order[0] = kafka.now.partitions[0].leader;
+        kafka.now.partitions[0].order[1] = 1;
+        (void)stop(1);
+        assert_false(step_shows_fencing(&clients[1].step));
+}
+
 static void a_drain_moves_no_leader_before_the_records(void **state)
 {
         (void)state;
@@ -209,6 +223,7 @@ int main(void)
                 TEST(a_stuck_follower_is_no_spare_but_may_restart),
                 TEST(a_stuck_follower_that_no_partition_needs_delays_no_other_follower),
                 TEST(a_holder_whose_stop_becomes_unsafe_releases_the_slot_unless_it_has_a_verdict),
+                TEST(a_fencing_that_has_passed_is_told_from_a_preferred_election),
                 TEST(a_drain_moves_no_leader_before_the_records),
                 TEST(a_demotion_neither_elects_nor_prefers_a_replica_that_is_behind),
                 TEST(a_forced_or_hurried_stop_counts_the_records_and_elects_no_replica),

@@ -60,9 +60,8 @@ class FakeLargeKafka:
             functools.partial(self.converse, broker), "127.0.0.1", 0, ssl=tls(broker))) for broker in
             range(1, brokers + 1)}
         self.ports = {broker: server.sockets[0].getsockname()[1] for broker, server in self.servers.items()}
-        self.broker_list = compact([wire.i32(broker) + wire.string("127.0.0.1", True) + wire.i32(port)
-                                    + wire.string(f"rack-{broker}", True) + wire.TAGS
-                                    for broker, port in self.ports.items()])
+        self.broker_list, self.voters = self.list_brokers(), CONTROLLERS
+        self.outdated = {}  # by broker: the Metadata of all topics that it keeps serving
         self.thread = threading.Thread(target=self.loop.run_forever, daemon=True)
         self.thread.start()
 
@@ -99,6 +98,20 @@ class FakeLargeKafka:
         """These brokers respond, but are in no ISR."""
         changed, self.lagging = self.lagging ^ set(brokers), set(brokers)
         self.encoded.update({name: self.encode_topic(name) for broker in changed for name in list(self.logs[broker])})
+
+    def list_brokers(self, without=None):
+        return compact([wire.i32(broker) + wire.string("127.0.0.1", True) + wire.i32(port)
+                        + wire.string(f"rack-{broker}", True) + wire.TAGS
+                        for broker, port in self.ports.items() if broker != without])
+
+    def set_fenced(self, broker):
+        """The broker still believes that it leads. With None it returns."""
+        async def between_requests():
+            self.outdated = {broker: self.on_metadata(broker, {"Topics": None})} if broker else {}
+            self.broker_list = self.list_brokers(without=broker)
+            self.set_lagging(*self.outdated)
+
+        asyncio.run_coroutine_threadsafe(between_requests(), self.loop).result()
 
     def hide_leaders(self, name):
         """As if they lacked the client's listener."""
@@ -147,10 +160,12 @@ class FakeLargeKafka:
     def on_apiversions(self, _broker, _request):
         return {"ApiKeys": [{"ApiKey": key, "MaxVersion": VERSIONS[name]} for key, name in self.apis.items()]}
 
-    def on_metadata(self, _broker, request):
+    def on_metadata(self, broker, request):
         if request["Topics"] is None:
             if self.fails_downloads:
                 raise ConnectionResetError
+            if broker in self.outdated:
+                return self.outdated[broker]
             self.downloads += 1
             topics = list(self.encoded.values())
         else:
@@ -163,7 +178,7 @@ class FakeLargeKafka:
 
     def on_describequorum(self, _broker, request):
         state = dict.fromkeys(("LastFetchTimestamp", "LastCaughtUpTimestamp"), now_ms())
-        partition = {"LeaderId": CONTROLLERS[0], "CurrentVoters": [state | {"ReplicaId": i} for i in CONTROLLERS],
+        partition = {"LeaderId": CONTROLLERS[0], "CurrentVoters": [state | {"ReplicaId": i} for i in self.voters],
                      "Observers": [state | {"ReplicaId": i} for i in self.ports]}
         return {"Topics": [request["Topics"][0] | {"Partitions": [partition]}]}
 

@@ -402,6 +402,8 @@ static int respond(struct kafka *k, int status, json_t *body)
 
         (void)json_object_set_new(body, "queue", queue_to_json(&queue));
         add_records(s, body);
+        if (step_shows_fencing(s))
+                (void)json_object_set_new(body, "fenced", json_true());
         return worker_respond(k->reply, status, ruling_add_json(body, s->reply.ruling));
 }
 

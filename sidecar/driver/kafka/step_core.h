@@ -278,6 +278,8 @@ void step_judge(struct step *s);
 struct stop_facts step_facts(struct step *s);
 /* What STEP_COMPARE has found. Before that, the records are unknown. */
 struct shortfall step_shortfall(const struct step *s);
+/* Whether Kafka has fenced the request's broker, provided that it had leaders in the previous view. */
+bool step_shows_fencing(const struct step *s);
 /* The evidence for an exit of @node that the client has timed. */
 struct evidence step_exit_evidence(const struct step_client *c, int32_t node);
 /* The queue as the request's node sees it. */

@@ -241,6 +241,30 @@ struct shortfall step_shortfall(const struct step *s)
                                                : (struct shortfall){.records = LAG_UNKNOWN};
 }
 
+static bool is_preferred_leader(const struct kafka_view *v, int32_t broker)
+{
+        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++)
+                if (p->m->n_replicas > 1 && p->m->replicas[0] == broker && p != view_slot_partition(v))
+                        return true;
+        return false;
+}
+
+bool step_shows_fencing(const struct step *s)
+{
+        const struct kafka_view *v = s->view;
+        const struct kafka_node *n = view_node(v, s->broker);
+        const struct slot_drain *h = step_active_drain(s, s->broker);
+        bool is_demoted = (h && h->demote) || step_rank(s, s->broker) != RANK_NORMAL;
+
+        if (s->did[STEP_VIEW] != STEP_OK || !v->controller_available || !n || view_is_unlisted(v, n))
+                return false;
+        if (!n->registered)
+                return node_is_broker(n);
+        /* A fencing can pass between two views. It leaves the broker without any leader, whereas a preferred
+         * election takes only those of other brokers. */
+        return !is_demoted && view_tally(v, n->id).leaders == 0 && is_preferred_leader(v, n->id);
+}
+
 static void add_followers(const struct step *s, struct stop_facts *f)
 {
         const struct shortfall lack = step_shortfall(s);

@@ -71,6 +71,28 @@ static void a_broker_that_vanishes_with_leaders_is_unprotected(void **state)
         }
 }
 
+static void a_fencing_outlasts_the_brokers_return_if_it_had_leaders(void **state)
+{
+        static const struct {
+                int64_t leaders, at_risk;
+                bool claims_to_lead;
+        } cases[] = {{3, PROOF_UNKNOWN, false},
+                     {PROOF_UNKNOWN, PROOF_UNKNOWN, true},
+                     {PROOF_UNKNOWN, 0, false},
+                     {0, 0, true}};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                struct stop_proof p = {0};
+
+                see(&p, 0, 0, PROOF_UNKNOWN, cases[i].claims_to_lead);
+                proof_note_fencing(&p, cases[i].leaders);
+                see(&p, 0, 0, PROOF_UNKNOWN, false);
+                proof_note_followers(&p, 0, 0);
+                assert_int_equal(proof_records_at_risk(&p, 0), cases[i].at_risk);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -78,6 +100,7 @@ int main(void)
                 cmocka_unit_test(a_missed_beginning_excuses_nothing),
                 cmocka_unit_test(lost_evidence_is_unknown),
                 cmocka_unit_test(a_broker_that_vanishes_with_leaders_is_unprotected),
+                cmocka_unit_test(a_fencing_outlasts_the_brokers_return_if_it_had_leaders),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
