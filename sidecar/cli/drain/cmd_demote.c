@@ -11,6 +11,7 @@
 
 #define POLL_US  250000
 #define STALL_MS 1000
+#define ATTEMPTS 3
 #define UNSET    (-1)
 
 struct options {
@@ -58,7 +59,7 @@ static int request_and_wait(const char *verb, const struct options *o, struct do
 
         stop_request_describe(&ask, o->reason, getenv("SUDO_USER") ?: user ? user->pw_name : "");
         quiet.json = false;
-        for (;; (void)usleep(POLL_US)) {
+        for (int failures = 0;; (void)usleep(POLL_US)) {
                 int64_t began_ms = clock_mono_ms();
                 struct document d = {0};
                 int r = admin_ask_document(verb, &quiet, request, &d);
@@ -68,10 +69,15 @@ static int request_and_wait(const char *verb, const struct options *o, struct do
                         request.op = DRIVER_DEMOTE_POLL;
                         if (!last->progress.pending)
                                 return CLI_OK;
-                } else if (r != CLI_UNAVAILABLE || (!last->json && clock_mono_ms() - began_ms < STALL_MS)) {
-                        /* Only a stall is retried: the broker may hang while it is the controller or has the
-                         * slot's topic, until the cluster replaces it. */
+                } else if (r != CLI_UNAVAILABLE) {
                         return r;
+                } else if (!last->json && clock_mono_ms() - began_ms < STALL_MS) {
+                        /* The broker that is the controller or has the slot's topic may just be stopping. A
+                         * stall is retried for longer, because it lasts until the cluster replaces that
+                         * broker. */
+                        if (++failures == ATTEMPTS)
+                                return r;
+                        (void)sleep(1);
                 }
                 if (clock_mono_ms() >= until_ms)
                         return last->json ? CLI_INCOMPLETE : r;
