@@ -162,6 +162,11 @@ class Crossing:
         self.drain(self.choose("drained", (self.this, self.third)))
         self.slow_down()
 
+    def state_queued(self):
+        """The followers are behind while another broker holds the drain slot."""
+        self.drain(self.third)
+        self.state_behind()
+
     def state_catching_up(self):
         broker = self.choose("catching up", (self.this, self.third, self.third))
         self.console.crash(broker)

@@ -20,7 +20,7 @@ IS_KRAFT, IS_BARE = VERSION == "4.4", "STEPDOWN_BARE" in os.environ
 CONTROLLER_ID = 11
 # The KRaft controller takes ZooKeeper's place, and does not fail. Only stops have an equivalent without Stepdown.
 LISTS = (("stop", "restart", "shutdown") if IS_BARE else OPERATIONS,
-         tuple(state for state in (*STATES, "stuck") if not (IS_BARE and state == "drained")),
+         tuple(state for state in (*STATES, "queued") if not (IS_BARE and state in ("drained", "queued"))),
          tuple(event for event in EVENTS if event != "expire-all" and not (IS_KRAFT and event.endswith("controller"))
                and not (IS_BARE and event.startswith("restart"))))
 
@@ -159,7 +159,6 @@ class KafkaRig:
         return network.slowing(self.cluster.servers, bytes_per_second)
 
     def block_link(self, follower, leader):
-        """Only the state `stuck` needs it."""
         return network.blocking([(follower, leader)])
 
     def wait_listing(self, what, brokers, condition):
