@@ -686,7 +686,8 @@ static void on_broker_epoch(struct drain *d, const struct drain_event *ev, int64
 {
         if (d->epoch == DRAIN_UNKNOWN)
                 d->epoch = ev->broker.epoch;
-        if (d->epoch != DRAIN_UNKNOWN && ev->broker.epoch == d->epoch)
+        /* A process that is between two sessions will register again, so its stop needs a ruling too. */
+        if (ev->broker.epoch == d->epoch || (ev->broker.epoch == DRAIN_UNKNOWN && d->process_ms == 0))
                 d->process_ms = ev->broker.process_ms;
         if (ev->broker.epoch <= d->epoch || d->state == DRAIN_UNDOING)
                 return;

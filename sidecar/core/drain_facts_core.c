@@ -46,8 +46,10 @@ enum stop_gap drain_gap(enum drain_phase state, enum drain_why why, enum stop_ga
         /* No broker is left whose stop could be protected. */
         case DRAIN_STALE:
         case DRAIN_UNKNOWN_BROKER:
-        case DRAIN_BROKER_GONE:
                 return GAP_NONE;
+        /* Its exit has caused the outage that the stop was waiting to avoid. */
+        case DRAIN_BROKER_GONE:
+                return ruled == GAP_UNSAFE ? ruled : GAP_NONE;
         /* A shutdown gives up availability, but not records. */
         case DRAIN_CLUSTER_STOP:
                 return ruled == GAP_RECORDS_AT_RISK ? ruled : GAP_NONE;

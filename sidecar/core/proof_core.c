@@ -29,8 +29,10 @@ void proof_note(struct stop_proof *p, struct proof_sighting seen)
         p->leads = seen.leads;
 }
 
-void proof_note_silence(struct stop_proof *p)
+void proof_note_silence(struct stop_proof *p, bool hangs)
 {
+        /* Such a process was not offline when the stop began, and may have been leading. */
+        p->leads |= hangs && !p->has_begun;
         p->has_begun = true;
 }
 

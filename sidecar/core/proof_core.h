@@ -31,8 +31,9 @@ struct proof_sighting {
 };
 
 void proof_note(struct stop_proof *p, struct proof_sighting seen);
-/* The broker has not responded. If it never has, the stop answers for the whole life of its process. */
-void proof_note_silence(struct stop_proof *p);
+/* The broker has not responded. If it never has, the stop answers for the whole life of its process.
+ * @hangs: a Stepdown broker's port has accepted the request. */
+void proof_note_silence(struct stop_proof *p, bool hangs);
 /* Apache Kafka counts nothing, so its driver's responses stand in: the broker has @leaders, whose followers
  * lack @unreplicated records. Both may be PROOF_UNKNOWN. */
 void proof_note_followers(struct stop_proof *p, int64_t leaders, int64_t unreplicated);

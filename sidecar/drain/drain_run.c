@@ -483,7 +483,10 @@ static void on_broker(const struct controller_result *res, void *userdata)
                 run->broker_message[0] = '\0';
                 ev.type = DRAIN_EV_BROKER_ANSWER;
                 ev.broker.epoch = a->epoch;
-                ev.broker.process_ms = a->started_real_ms;
+                /* A broker that has never registered has nothing to drain, and may never be able to. */
+                ev.broker.process_ms = a->epoch == DRAIN_UNKNOWN && strcmp(a->state, "starting") == 0
+                                               ? 0
+                                               : a->started_real_ms;
                 ev.broker.leaders = a->leaders;
                 ev.broker.single = a->leaders_rf1;
                 ev.broker.zookeeper_down = a->zookeeper_down;
@@ -501,7 +504,8 @@ static void on_broker(const struct controller_result *res, void *userdata)
                 ev.probe = probe_of(run, res);
                 if (concerns_this_host(run) ||
                     endpoints_of_broker(&run->client->endpoints, run->broker) == run->broker_at)
-                        proof_note_silence(&run->request.proof);
+                        proof_note_silence(&run->request.proof, run->config->broker_kind == BROKER_STEPDOWN &&
+                                                                        ev.probe.contact == CONTACT_HANGS);
                 text_copy(run->broker_message, sizeof(run->broker_message), res->message);
                 look_elsewhere(run);
         }

@@ -54,6 +54,16 @@ class StopRecords(SuccessorCase):
         record = self.record_of(self.hook())
         self.assertEqual((record["gap"], record["records_at_risk"]), ("records_at_risk", None))
 
+    def test_the_stop_of_a_broker_that_never_responds_has_no_evidence(self):
+        self.create()
+        with paused(self.cluster[LEADER].pid()):
+            self.cluster[LEADER].end_session()
+            self.cluster.wait_brokers(2)
+            record = self.record_of(self.hook())
+        self.cluster.wait_in_sync()
+        self.assertEqual((record["verdict"], record["gap"], record["records_at_risk"]),
+                         ("unknown-broker", "records_at_risk", None))
+
     def test_an_expiry_counts_while_the_stop_waits_for_its_turn(self):
         self.create()
         self.drain(BYSTANDER)

@@ -136,8 +136,11 @@ static void answer_shutdown(struct controller *c, const struct ctx_broker *b, st
                         remaining[res.n++] = (struct controller_partition){.topic = p->topic->name,
                                                                            .partition = p->number};
         }
-        if (stop_check_broker(c, b, &q->host, 0, NULL, &sum) == 0)
+        if (stop_check_broker(c, b, &q->host, 0, NULL, &sum) == 0) {
+                /* The stop also prolongs an outage that its replica was about to end. */
+                res.isr_needed += sum.awaited;
                 (void)rule_and_record(c, b, &q->host, &sum, res.isr_needed);
+        }
         reply(q, &res);
 }
 

@@ -232,8 +232,8 @@ static bool expects_leader(const struct stop_check_partition *p)
 static bool is_awaited(const struct stop_check_partition *p, const struct election_replica *me,
                        const struct others *o, int32_t min_isr)
 {
-        /* The restart of a sick or stuck broker may be its cure, and a released stop is not called back. */
-        bool can_join = is_sound(me) && me->copies && !me->leaving && (!me->draining || me->recallable);
+        /* The restart of a sick or stuck broker may be its cure. */
+        bool can_join = is_sound(me) && me->copies && !me->leaving;
         bool is_lacking = o->in_sync < min_isr;
         /* Otherwise the outage lasts until an offline broker returns, with or without this one. */
         bool is_enough = 1 + o->in_sync + o->catching_up + o->draining + o->stopping >= min_isr;
@@ -269,8 +269,9 @@ void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict 
         ret->delays = !counts && !me->draining && ret->before > STOP_ONE_COPY && me->alive &&
                       !health_is_sick(me->health);
         ret->awaited = !counts && factor > 1 && is_awaited(p, me, &o, MIN(min_isr, factor));
-        /* Its stop is judged as if it had joined, so the outage does not excuse it. */
-        if (ret->awaited)
+        /* Its stop is judged as if it had joined, so the outage does not excuse it. A released stop is not
+         * called back, and only reports the partition. */
+        if (ret->awaited && (!me->draining || me->recallable))
                 ret->before = STOP_SAFE;
         /* One that is not in sync takes nothing away, unless it is its own drain that keeps it out: then what
          * the drain has done already is what its stop means. */
@@ -302,7 +303,7 @@ void stop_check_add(struct stop_check *sum, const struct stop_check_item *item)
         sum->doomed += (harmed || indispensable) && v->wait == STOP_WAIT_NEVER;
         sum->unconfirmed += v->unconfirmed && !(harmed && v->wait != STOP_WAIT_NEVER);
         sum->delays += v->delays;
-        sum->awaited += v->awaited;
+        sum->awaited += v->awaited && v->wait != STOP_WAIT_NEVER;
         sum->unclean += v->unclean;
         sum->never_safe += v->never_safe;
         if (v->risk != STOP_SAFE && sum->listed[v->risk] && sum->n_listed[v->risk] < sum->max)

@@ -52,6 +52,22 @@ static void a_needed_replica_waits_until_its_stop_is_released(void **state)
         assert_int_equal(rule().decision, RULING_GO);
 }
 
+static void a_released_stop_reports_the_partitions_that_needed_it(void **state)
+{
+        (void)state;
+        for (int n_replicas = 2; n_replicas <= 3; n_replicas++) {
+                struct stop_check_item item = {.min_isr = 2};
+                struct stop_check sum = {0};
+
+                given();
+                replicas[1].draining = true;
+                partition.state.n_replicas = n_replicas;
+                stop_check_judge(&partition, &item.verdict);
+                stop_check_add(&sum, &item);
+                assert_int_equal(sum.awaited, n_replicas == 3);
+        }
+}
+
 static void a_sick_or_stuck_broker_can_be_restarted(void **state)
 {
         (void)state;
@@ -97,6 +113,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_needed_replica_waits_until_its_stop_is_released),
+                cmocka_unit_test(a_released_stop_reports_the_partitions_that_needed_it),
                 cmocka_unit_test(a_sick_or_stuck_broker_can_be_restarted),
                 cmocka_unit_test(of_two_that_catch_up_the_second_may_stop_once_the_first_has_joined),
                 cmocka_unit_test(it_waits_for_an_election_but_not_for_a_dead_leader),

@@ -36,7 +36,8 @@ static void a_missed_beginning_excuses_nothing(void **state)
         struct stop_proof p = {0};
 
         (void)state;
-        proof_note_silence(&p);
+        proof_note_silence(&p, true);
+        assert_true(proof_has_led(&p, PROOF_UNKNOWN));
         see(&p, 1, 11, 7, false);
         assert_int_equal(proof_records_at_risk(&p, 0), 7);
 }
