@@ -220,7 +220,9 @@ int mirror_core_store(struct mirror_core *c, struct mirror_node *n, const struct
         n->needs_listing |= n->depth > 0 && (is_new || v->cversion != n->value.cversion);
         n->value = *v;
         n->value.data = data;
-        n->awaits_repair &= v->has_data || v->r == -EPERM;
+        /* `create` without data means the defaults only where it replaces no settings. */
+        n->value.has_data |= v->r == 0 && n->last_valid && n->last_valid[0];
+        n->awaits_repair &= n->value.has_data || v->r == -EPERM;
         c->has_broken |= n->awaits_repair;
         n->seen = ++c->clock;
         n->is_stale = false;

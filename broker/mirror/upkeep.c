@@ -21,6 +21,7 @@ static int create_if_owned(struct mirror *m, const char *owner, const char *path
                 return r;
         r = zk_admin_get(m->admin, owner, &a, &value);
         r = r ?: zk_admin_create_parents(m->admin, ZNODE_CONFIG_CHANGE_PREFIX);
+        r = r ?: zk_admin_create_parents(m->admin, m->core.defaults[0]->path);
         r = r ?: zk_admin_create_parents(m->admin, path);
         return r ?: zk_admin_multi(m->admin, ops, ARRAY_SIZE(ops));
 }
@@ -42,8 +43,9 @@ static int mark(struct mirror *m, struct mirror_node *n)
         r = create_if_owned(m, owner, n->path, buf_cstr(&text));
         if (r == 0)
                 slog_error("settings-znode-missing",
-                           "a znode with settings was deleted, so no records expire and stops wait; it now "
-                           "shows its last known value, which you can set again with zkCli.sh",
+                           "a znode with settings was deleted, so no records expire and stops wait wherever "
+                           "they "
+                           "apply; it now shows its last known value, which you can set again with zkCli.sh",
                            SL_STR("path", n->path));
         if (r == -ENOENT && is_of_topic)
                 return 0;

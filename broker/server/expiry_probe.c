@@ -1,6 +1,7 @@
 #include "server/expiry_probe.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 
 #include "base/slog.h"
 #include "server/peers.h"
@@ -14,7 +15,7 @@ struct expiry_probe {
         struct peers peers;
         int32_t self, asked; /* -1: the next broker in turn */
         uint32_t turn;
-        bool has_resigned;
+        atomic_bool has_resigned;
 };
 
 static void on_metadata(int r, const void *response, struct arena *arena, void *userdata)
@@ -70,7 +71,7 @@ static int on_timer(struct loop *l, void *userdata)
 
 bool expiry_probe_set_disconnected(struct expiry_probe *p, bool is_disconnected)
 {
-        const bool has_resigned = p && p->has_resigned;
+        const bool has_resigned = expiry_probe_has_resigned(p);
 
         if (!p)
                 return false;
@@ -82,6 +83,11 @@ bool expiry_probe_set_disconnected(struct expiry_probe *p, bool is_disconnected)
         else
                 loop_timer_disarm(p->timer);
         return has_resigned;
+}
+
+bool expiry_probe_has_resigned(const struct expiry_probe *p)
+{
+        return p && p->has_resigned;
 }
 
 int expiry_probe_new(struct loop *loop, int32_t broker_id, struct replica_manager *replicas,

@@ -11,8 +11,9 @@ struct expiry_probe;
 
 int expiry_probe_new(struct loop *loop, int32_t broker_id, struct replica_manager *replicas,
                      struct metadata_cache *metadata, struct expiry_probe **ret) must_check;
-/* These two accept NULL. */
+/* These accept NULL. */
 struct expiry_probe *expiry_probe_free(struct expiry_probe *p);
 /* It polls while the broker is registered and @is_disconnected. Returns whether it has made the broker resign
  * since the last call. */
 bool expiry_probe_set_disconnected(struct expiry_probe *p, bool is_disconnected);
+bool expiry_probe_has_resigned(const struct expiry_probe *p); /* any thread */

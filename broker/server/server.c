@@ -77,6 +77,7 @@ static bool is_fenced(const struct server *s, const struct replica_counts *n)
         if (zk_lease_valid(s->zk))
                 return false;
         return s->config->zookeeper_outage_policy == OUTAGE_FENCE || atomic_load(&s->broker_epoch) < 0 ||
+               expiry_probe_has_resigned(s->expiry_probe) ||
                (n->unconfirmed > 0 && n->unconfirmed >= n->led_replicated);
 }
 

@@ -103,12 +103,12 @@ static void stop_coordinators(struct server *s)
 static void stop_serving(struct server *s)
 {
         atomic_store(&s->broker_epoch, -1);
-        s->expiry_probe = expiry_probe_free(s->expiry_probe);
         server_stop_health(s);
         if (s->api)
                 api_control_pause(s->api); /* partitions are about to be shut down */
         controller_stop(s->controller);    /* answers what waits for it, the admin listener's requests too */
         s->admin = admin_free(s->admin);
+        s->expiry_probe = expiry_probe_free(s->expiry_probe);
         if (s->replicas)
                 replica_manager_shutdown(s->replicas);
         close_listeners(s);

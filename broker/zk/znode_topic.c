@@ -376,15 +376,6 @@ static int decode_config(json_t *map, struct znode_config *c)
         return 0;
 }
 
-/* A person has left out "config", and the defaults must not take the place of these settings. */
-static bool has_bare_setting(json_t *j)
-{
-        for (void *it = json_object_iter(j); it; it = json_object_iter_next(j, it))
-                if (strchr(json_object_iter_key(it), '.'))
-                        return true;
-        return false;
-}
-
 int znode_config_decode(const char *s, size_t len, struct znode_config *ret)
 {
         cleanup_with(json_decrefp) json_t *j = NULL;
@@ -394,7 +385,8 @@ int znode_config_decode(const char *s, size_t len, struct znode_config *ret)
         r = znode_parse(s, len, false, false, &j);
         if (r < 0)
                 return r;
-        if (!json_object_get(j, "config") && has_bare_setting(j))
+        /* A person has left out or mistyped "config", and the defaults must not replace what it held. */
+        if (!json_object_get(j, "config") && json_object_size(j) > (json_object_get(j, "version") ? 1U : 0U))
                 return -EBADMSG;
         r = decode_config(json_object_get(j, "config"), &c);
         if (r < 0) {

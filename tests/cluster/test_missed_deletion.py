@@ -114,6 +114,7 @@ class CutOff(SessionCase):
                 self.proxies[broker.id].cut()
                 c.wait_for("it has resigned", lambda: write() == NOT_LEADER)
                 self.assertEqual(self.registration(broker), 0)
+                c.wait_for("it reports that", lambda b=broker: (b.try_get("/v1/broker") or {}).get("fenced"))
                 self.proxies[broker.id].set(PASS)
                 c.wait_for("it serves again", lambda: write() == 0)
 

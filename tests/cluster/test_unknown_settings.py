@@ -59,6 +59,9 @@ class UnknownSettings(ClusterCase):
     def test_a_malformed_znode(self):
         self.check_topic(lambda path: self.zk.set(path, b"{"), lambda path: self.zk.set(path, NO_SETTINGS))
 
+    def test_a_znode_that_has_lost_its_data(self):
+        self.check_topic(lambda path: self.zk.set(path, None), lambda path: self.zk.set(path, NO_SETTINGS))
+
     def wait_marked(self, path):
         folder, _, name = path.rpartition("/")
         c.wait_for("it is marked", lambda: name in self.zk.children(folder))

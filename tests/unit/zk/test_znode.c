@@ -372,6 +372,7 @@ static void configurations_keep_text_and_read_bare_values(void **state)
         znode_config_done(&got);
         assert_int_equal(znode_config_decode("{\"version\":1}", 13, &none), 0);
         assert_int_equal(none.n, 0);
+        assert_int_equal(znode_config_decode("{\"configs\":{}}", 14, &none), -EBADMSG);
         assert_int_equal(znode_config_decode("{\"config\":[]}", 13, &none), -EBADMSG);
         assert_int_equal(znode_config_decode("{\"config\":{\"a\":{}}}", 19, &none), -EBADMSG);
         out.len = 0;
