@@ -1,8 +1,10 @@
 """A stop either keeps the records that were written with acks=1, or reports that it may not have."""
 
 import json
+import os
 import subprocess
 import unittest
+from unittest import mock
 
 import cluster as c
 import kafka_wire as k
@@ -56,7 +58,8 @@ class StopRecords(SuccessorCase):
 
     def test_the_stop_of_a_broker_that_never_responds_has_no_evidence(self):
         self.create()
-        with paused(self.cluster[LEADER].pid()):
+        pid = self.cluster[LEADER].pid()
+        with paused(pid), mock.patch.dict(os.environ, SERVICE_RESULT="success", MAINPID=str(pid)):
             self.cluster[LEADER].end_session()
             self.cluster.wait_brokers(2)
             record = self.record_of(self.hook())
