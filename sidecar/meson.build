@@ -22,6 +22,7 @@ sidecar_lib = static_library('sidecar', files(
         'drain/drain_run.c',
         'drain/drain_status.c',
         'drain/drain_verdict.c',
+        'drain/wait_progress.c',
         'drain/forecaster.c',
         'drain/host_survey.c',
         'drain/main_process.c',

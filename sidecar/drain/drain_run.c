@@ -14,6 +14,7 @@
 #include "drain/forecaster.h"
 #include "drain/host_survey.h"
 #include "drain/main_process.h"
+#include "drain/wait_progress.h"
 #include "stop/exit_log.h"
 
 #define ANY_ENDPOINT (-1)
@@ -288,27 +289,6 @@ static int learn_endpoint(struct drain_run *run, const char *base)
         return at;
 }
 
-/* The stages of a restart that the holder of the slot has yet to pass. */
-static int stages_left(const char *holder_state)
-{
-        if (strcmp(holder_state, "draining") == 0)
-                return 3;
-        return strcmp(holder_state, "returning") == 0 ? 1 : 2;
-}
-
-static struct progress observe_wait(const struct controller_result *res, const struct forecast *f)
-{
-        struct progress p = {
-                .left = {[PROGRESS_POSITION] = res->queue.position, [PROGRESS_UNSAFE] = res->blocked_total}};
-
-        if (res->slot->held) {
-                p.turn = res->slot->since_ms + res->slot->broker + 1;
-                p.left[PROGRESS_STAGES] = stages_left(res->slot->state);
-        }
-        forecast_add_progress(f, &p);
-        return p;
-}
-
 static void note_host_ruling(struct drain_run *run, struct ruling ruling, struct drain_event *ev)
 {
         bool concerns_host = run->request.host == HOST_GOES_DOWN || ruling.decision == RULING_WAIT;
@@ -391,7 +371,7 @@ static void on_controller(const struct controller_result *res, void *userdata)
                 if (res->slot_held || res->unsafe) {
                         run->status.slot = *res->slot;
                         note_followers(run, res->remaining);
-                        ev.ahead = observe_wait(res, &run->status.forecast);
+                        ev.ahead = wait_progress_of(res, &run->status.forecast);
                 }
         }
         feed(run, &ev);
