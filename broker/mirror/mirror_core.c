@@ -151,7 +151,7 @@ bool mirror_core_remembers(const struct mirror_core *c, const char *path)
 {
         const struct mirror_node *n = map_get_str(c->nodes, path);
 
-        return n && n->last_valid;
+        return n && n->last_valid && (n->value.r < 0 || n->value.has_data);
 }
 
 bool mirror_node_is_missing(const struct mirror_node *n)

@@ -60,7 +60,13 @@ class UnknownSettings(ClusterCase):
         self.check_topic(lambda path: self.zk.set(path, b"{"), lambda path: self.zk.set(path, NO_SETTINGS))
 
     def test_a_znode_that_has_lost_its_data(self):
-        self.check_topic(lambda path: self.zk.set(path, None), lambda path: self.zk.set(path, NO_SETTINGS))
+        def empty(path):
+            self.zk.set(path, None)
+            r = self.cluster.client("configs", "alter", self.topic, "--add-config", "max.message.bytes=9999",
+                                    "--bootstrap", self.cluster.bootstrap)
+            self.assertIn("malformed or missing", r.stderr)
+
+        self.check_topic(empty, lambda path: self.zk.set(path, NO_SETTINGS))
 
     def wait_marked(self, path):
         folder, _, name = path.rpartition("/")

@@ -224,8 +224,8 @@ static void on_read(struct controller *c, const struct zk_result *res, void *arg
         }
         if (res->r == 0 && res->data)
                 r = znode_config_decode(res->data, res->data_len, &now);
-        /* It is about to be marked. A new znode would turn all its other settings into the defaults. */
-        if (res->r == -ENOENT && had_settings(c, it->path))
+        /* Its settings are lost, and a change would turn all the others into the defaults. */
+        if ((res->r == -ENOENT || (res->r == 0 && !res->data)) && had_settings(c, it->path))
                 r = -EBADMSG;
         if (r == -EBADMSG && it->q->replace)
                 r = 0; /* nothing of it is to stay */
