@@ -404,7 +404,8 @@ static void add_progress(struct line *l, const struct drain_status *s)
                 return;
         }
         if (s->remaining == DRAIN_UNKNOWN)
-                add(l, "Draining: waiting for a controller");
+                add(l, "Draining: waiting for %s",
+                    s->why == DRAIN_WHY_DISAGREE ? "the broker to register" : "a controller");
         else
                 add(l, "Draining: %" PRId32 " leader partition%s remain%s", s->remaining,
                     s->remaining == 1 ? "" : "s", s->remaining == 1 ? "s" : "");
