@@ -44,8 +44,8 @@ static int mark(struct mirror *m, struct mirror_node *n)
         if (r == 0)
                 slog_error("settings-znode-missing",
                            "a znode with settings was deleted, so no records expire and stops wait wherever "
-                           "they "
-                           "apply; it now shows its last known value, which you can set again with zkCli.sh",
+                           "they apply; it now shows its last known value, which you can set again with "
+                           "zkCli.sh",
                            SL_STR("path", n->path));
         if (r == -ENOENT && is_of_topic)
                 return 0;
