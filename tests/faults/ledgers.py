@@ -28,8 +28,12 @@ class Ledger(Workload):
         self.expected, self.numbers, self.end_offset = [], itertools.count(), 0
         self.plain = t.Producer(cluster, f"{self.topic}-plain")
 
-    def start(self):
+    def create_topic(self):
         self.cluster.create_topic(self.topic, 1, REPLICAS, min_insync_replicas=MIN_ISR, **self.settings)
+
+    def start(self):
+        if not self.cluster.partitions(self.topic):
+            self.create_topic()
         self.expected, self.end_offset = [], 0
         require(self.plain.init() == 0, "cannot get a producer ID")
 

@@ -110,7 +110,9 @@ class SettingsFaults(StorageFaults):
         with self.absence(broker, away):
             self.command("topics", "delete", Kept.topic)
             self.rename_in_history(Kept.topic)
-            self.kept.start()
+            self.kept.create_topic()
+        self.cluster.wait_in_sync()
+        self.kept.start()  # only now, because its clients would wait for a frozen broker
 
     def expect_protected_restart(self):
         (broker,) = self.choose("one")
