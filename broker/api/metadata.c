@@ -8,7 +8,7 @@
 #include "api/guards.h"
 #include "api/session.h"
 #include "base/clock.h"
-#include "replica/metadata_cache.h"
+#include "replica/metadata_failover.h"
 #include "replica/replica_manager.h"
 #include "wire/create_topics.h"
 #include "wire/describe_cluster.h"
@@ -252,6 +252,9 @@ void api_handle_metadata(struct api_request *r)
         /* A producer's acknowledgements would queue behind the response. */
         bool may_wait = req->topics.n > 0 && may_omit(r) && !atomic_load(&r->session->has_produced);
 
+        if (metadata_cache_names_suspect(r->api->env.metadata, req, r->header.api_version) &&
+            drain_wait_hold(r->api->failover_wait, r))
+                return;
         if (!may_wait || !drain_wait_hold(r->api->drain_wait, r))
                 respond(r);
 }

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "replica/fetch_session.h"
+#include "replica/metadata_failover.h"
 #include "wire/fetch.h"
 
 #define VERSION_WITH_IDS 17
@@ -490,6 +491,8 @@ static void on_failure(struct fetch_lane *lane, int r, int16_t error)
 {
         int64_t pause_ms;
 
+        if (r == -ECONNRESET)
+                metadata_cache_note_break(lane->f->owner->m->metadata, lane->f->broker_id);
         lane->failures++;
         pause_ms = is_of_the_session(error) && lane->failures == 1
                            ? 0

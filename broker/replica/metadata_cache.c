@@ -221,6 +221,7 @@ static int apply_brokers(struct metadata_cache *m, const struct update_metadata_
                 set_endpoint(m, b, version, &brokers[i]);
         }
         qsort(brokers, (size_t)n, sizeof(*brokers), compare_brokers);
+        metadata_note_departures(m, brokers, n);
         free(m->brokers);
         m->brokers = brokers;
         m->n_brokers = n;
@@ -400,6 +401,8 @@ static int apply_partition(struct metadata_cache *m, struct wire_str name, const
         }
         if (m->progress.assignments_version != was_version)
                 t->assignments_version = m->progress.assignments_version;
+        if (old && !another)
+                metadata_note_leader(t, old->leader, s->leader);
         r = topic_set_id(m, t, id);
         return r < 0 ? r : put_partition(t, s);
 }
@@ -442,6 +445,7 @@ int metadata_cache_apply(struct metadata_cache *m, const struct update_metadata_
                 r = apply_partitions(m, req);
         if (r == 0)
                 filling_note_update(&m->filling, req->backlog, n, clock_mono_ms());
+        metadata_review_suspect(m);
         pthread_rwlock_unlock(&m->lock);
         return r;
 }
@@ -523,6 +527,7 @@ void metadata_cache_lead(struct metadata_cache *m, struct wire_str topic, int32_
         at = t ? find_position(t, partition) : 0;
         if (t && at < t->n_partitions && t->partitions[at]->index == partition &&
             leader_epoch > t->partitions[at]->leader_epoch) {
+                metadata_note_leader(t, t->partitions[at]->leader, leader);
                 t->partitions[at]->leader = leader;
                 t->partitions[at]->leader_epoch = leader_epoch;
         }

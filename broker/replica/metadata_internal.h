@@ -5,8 +5,9 @@
 
 #include "base/buf.h"
 #include "base/map.h"
+#include "replica/failover_core.h"
 #include "replica/filling_core.h"
-#include "replica/metadata_cache.h"
+#include "replica/metadata_failover.h"
 
 struct cached_partition {
         int32_t index, leader, leader_epoch, controller_epoch, zk_version;
@@ -19,6 +20,7 @@ struct cached_topic {
         struct cached_partition **partitions; /* ascending by index */
         int32_t n_partitions, capacity;
         uint64_t assignments_version; /* the cache's, when this topic last changed it */
+        int64_t leader_changed_ms;
         int32_t name_len;
         char name[];
 };
@@ -34,6 +36,8 @@ struct metadata_cache {
         char *cluster_id;
         int32_t controller_id;
         struct filling filling;
+        struct failover failover;
+        struct metadata_departure departure;
         struct metadata_broker *brokers; /* ascending by id */
         int32_t n_brokers;
         _Atomic int64_t drain_began_ms; /* read without the lock */
@@ -47,3 +51,9 @@ struct metadata_cache {
 const struct metadata_broker *metadata_find_broker(const struct metadata_cache *m, int32_t id);
 struct cached_topic *metadata_find_topic(const struct metadata_cache *m, struct wire_str name);
 const struct cached_partition *metadata_find_partition(const struct cached_topic *t, int32_t partition);
+
+/* metadata_failover.c, under the write lock */
+void metadata_note_leader(struct cached_topic *t, int32_t from, int32_t to);
+/* Before @live, which ascends by ID, replaces the brokers. */
+void metadata_note_departures(struct metadata_cache *m, const struct metadata_broker *live, int32_t n_live);
+void metadata_review_suspect(struct metadata_cache *m); /* after an update */

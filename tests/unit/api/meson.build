@@ -11,3 +11,5 @@ exe = executable('api_test_strays', 'test_strays.c', dependencies: [api_dep, cmo
 test('api/strays', exe, suite: 'unit', protocol: 'exitcode')
 exe = executable('api_test_forward_core', 'test_forward_core.c', dependencies: [api_dep, cmocka_dep])
 test('api/forward_core', exe, suite: 'unit', protocol: 'exitcode')
+exe = executable('api_test_lost_host_core', 'test_lost_host_core.c', dependencies: [api_dep, cmocka_dep])
+test('api/lost_host_core', exe, suite: 'unit', protocol: 'exitcode')

@@ -1,0 +1,136 @@
+#include "api/lost_host.h"
+
+#include "api/session.h"
+#include "base/clock.h"
+#include "client/kclient.h"
+#include "replica/metadata_failover.h"
+#include "wire/api_versions.h"
+#include "wire/fetch.h"
+#include "wire/produce.h"
+
+#define PROBE_MS 1000
+/* The survivors take turns, so that a client keeps a connection over which it can request metadata. */
+#define TURN_MS 300
+#define N_TURNS 4
+
+struct lost_host {
+        const struct api_env *env;
+        struct kclient *probe;
+        struct metadata_departure probed;
+        int64_t round_began_ms;
+        pthread_mutex_t lock;
+        struct metadata_departure lost; /* lock; the cause of the latest round */
+};
+
+static void note_topic(struct client_use *use, struct wire_str name, const struct uuid *id)
+{
+        size_t n = name.len > 0 ? MIN((size_t)name.len, sizeof(use->topic) - 1) : 0;
+
+        if (n > 0)
+                memcpy(use->topic, name.data, n);
+        use->topic[n] = '\0';
+        use->topic_id = *id;
+}
+
+static void note_produce(struct client_use *use, const struct produce_request *req)
+{
+        use->is_spared = !lost_host_tolerates_produce(req->acks, req->transactional_id.len > 0);
+        if (req->topic_data.n > 0)
+                note_topic(use, req->topic_data.items[0].name, &req->topic_data.items[0].topic_id);
+}
+
+void lost_host_note_request(const struct api_request *r)
+{
+        const struct api_versions_request *versions = r->body;
+        const struct fetch_request *fetch = r->body;
+        struct client_use *use = &r->session->use;
+        int16_t key = r->header.api_key;
+
+        if (use->is_spared)
+                return;
+        if (key == KEY_API_VERSIONS)
+                use->retries = lost_host_retries_of(versions->client_software_name);
+        else if (!lost_host_tolerates(use->retries, key))
+                use->is_spared = true;
+        else if (key == KEY_METADATA)
+                use->metadata_ms = r->net->received_us / 1000;
+        else if (key == KEY_PRODUCE)
+                note_produce(use, r->body);
+        else if (key == KEY_FETCH && fetch->topics.n > 0)
+                note_topic(use, fetch->topics.items[0].topic, &fetch->topics.items[0].topic_id);
+}
+
+bool api_should_dismiss(void *session, void *userdata)
+{
+        const struct client_use *use = &((const struct api_session *)session)->use;
+        struct lost_host *h = ((struct api *)userdata)->lost_host;
+        struct metadata_departure lost;
+
+        pthread_mutex_lock(&h->lock);
+        lost = h->lost;
+        pthread_mutex_unlock(&h->lock);
+        /* A client gains nothing if it already knows, or if the lost host led none of its topic. */
+        return !use->is_spared && use->metadata_ms <= lost.at_ms &&
+               metadata_cache_has_failed_over(h->env->metadata, &lost, wire_str(use->topic), &use->topic_id);
+}
+
+static void on_probed(int r, const void *response, struct arena *arena, void *userdata)
+{
+        struct lost_host *h = userdata;
+        const struct api_env *env = h->env;
+        int64_t turn, now_ms = clock_mono_ms();
+
+        (void)response;
+        (void)arena;
+        if (!h->probe) /* cancelled */
+                return;
+        kclient_free_later(TAKE_PTR(h->probe));
+        if (!lost_host_begins_round(r, h->round_began_ms, now_ms))
+                return;
+        h->round_began_ms = now_ms;
+        pthread_mutex_lock(&h->lock);
+        h->lost = h->probed;
+        pthread_mutex_unlock(&h->lock);
+        slog_notice("host-lost",
+                    "a broker has left the cluster and is unreachable; closing client connections once, so "
+                    "that the clients find the new leaders",
+                    SL_INT("broker", h->probed.broker.id), SL_ERR(r));
+        turn = metadata_cache_rank(env->metadata, env->broker_id) % N_TURNS;
+        env->dismiss_clients(turn * TURN_MS, env->userdata);
+}
+
+void lost_host_check(struct lost_host *h)
+{
+        const struct kclient_options options = {.client_id = API_FORWARD_CLIENT_ID, .fail_fast = true};
+        const struct metadata_broker *b = &h->probed.broker;
+        struct api_versions_request req;
+
+        if (!h->env->dismiss_clients || !metadata_cache_take_departure(h->env->metadata, &h->probed))
+                return;
+        /* The sessions of a lost rack expire one after another, and the round should follow the last. */
+        kclient_free(TAKE_PTR(h->probe));
+        wire_init(&api_versions_request_wire, &req);
+        /* Without memory for the probe, the clients depend on their timeouts. */
+        if (kclient_new(h->env->control_loop, b->host, (uint16_t)b->port, &options, &h->probe) == 0 &&
+            kclient_request(h->probe, wire_api_find(KEY_API_VERSIONS), 0, &req, PROBE_MS, on_probed, h) < 0)
+                h->probe = kclient_free(h->probe);
+}
+
+struct lost_host *lost_host_new(const struct api_env *env)
+{
+        struct lost_host *h = malloc(sizeof(*h));
+
+        if (h)
+                *h = (struct lost_host){.env = env, .lock = PTHREAD_MUTEX_INITIALIZER};
+        return h;
+}
+
+struct lost_host *lost_host_free(struct lost_host *h)
+{
+        if (!h)
+                return NULL;
+        kclient_free(TAKE_PTR(h->probe));
+        pthread_mutex_destroy(&h->lock);
+        free(h);
+        return NULL;
+}

@@ -1,0 +1,30 @@
+#include "replica/failover_core.h"
+
+#include <assert.h>
+
+static_assert(FAILOVER_HOLD_MS < FAILOVER_ALARM_MS, "another break must not prolong a hold");
+
+void failover_note_break(struct failover *f, int32_t id, int64_t now_ms)
+{
+        /* A flapping link must not keep delaying clients. */
+        if (now_ms < f->alarm_until_ms || now_ms < f->hold_until_ms)
+                return;
+        *f = (struct failover){.suspect_id = id,
+                               .hold_until_ms = now_ms + FAILOVER_HOLD_MS,
+                               .alarm_until_ms = now_ms + FAILOVER_ALARM_MS};
+}
+
+void failover_note_replaced(struct failover *f)
+{
+        f->hold_until_ms = 0;
+}
+
+bool failover_note_departure(struct failover *f, int32_t id, bool was_draining, int64_t now_ms)
+{
+        bool has_crashed = id == f->suspect_id && now_ms < f->alarm_until_ms;
+
+        if (has_crashed)
+                f->alarm_until_ms = 0;
+        /* A drain has sent its clients away, and a crash has broken their connections too. */
+        return !was_draining && !has_crashed;
+}

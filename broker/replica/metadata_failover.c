@@ -1,0 +1,148 @@
+#include "replica/metadata_failover.h"
+
+#include "base/clock.h"
+#include "replica/metadata_internal.h"
+#include "wire/metadata.h"
+
+/* LeaderAndIsr can name a successor before UpdateMetadata omits the broker. */
+#define LEADERS_AHEAD_MS 5000
+
+static const struct cached_topic *find_topic(const struct metadata_cache *m, struct wire_str name,
+                                             const struct uuid *id)
+{
+        return name.len > 0 ? metadata_find_topic(m, name) : map_get(m->topic_ids, id, sizeof(*id));
+}
+
+static bool leads_in(const struct cached_topic *t, int32_t id)
+{
+        for (int32_t i = 0; t && i < t->n_partitions; i++)
+                if (t->partitions[i]->leader == id)
+                        return true;
+        return false;
+}
+
+static bool leads_any(const struct metadata_cache *m, int32_t id)
+{
+        map_for_each (struct cached_topic, t, m->topics)
+                if (leads_in(t, id))
+                        return true;
+        return false;
+}
+
+static bool has_suspect(const struct metadata_cache *m)
+{
+        return clock_mono_ms() < m->failover.hold_until_ms;
+}
+
+void metadata_note_leader(struct cached_topic *t, int32_t from, int32_t to)
+{
+        if (from >= 0 && to >= 0 && to != from)
+                t->leader_changed_ms = clock_mono_ms();
+}
+
+void metadata_note_departures(struct metadata_cache *m, const struct metadata_broker *live, int32_t n_live)
+{
+        int64_t now_ms = clock_mono_ms();
+
+        for (int32_t i = 0, k = 0; i < m->n_brokers; i++) {
+                const struct metadata_broker *b = &m->brokers[i];
+
+                while (k < n_live && live[k].id < b->id)
+                        k++;
+                if (k < n_live && live[k].id == b->id)
+                        continue;
+                if (failover_note_departure(&m->failover, b->id, b->draining, now_ms))
+                        m->departure = (struct metadata_departure){.broker = *b, .at_ms = now_ms};
+        }
+}
+
+void metadata_review_suspect(struct metadata_cache *m)
+{
+        if (has_suspect(m) && !leads_any(m, m->failover.suspect_id))
+                failover_note_replaced(&m->failover);
+}
+
+void metadata_cache_note_break(struct metadata_cache *m, int32_t id)
+{
+        pthread_rwlock_wrlock(&m->lock);
+        if (metadata_find_broker(m, id) && leads_any(m, id))
+                failover_note_break(&m->failover, id, clock_mono_ms());
+        pthread_rwlock_unlock(&m->lock);
+}
+
+int64_t metadata_cache_suspect_until_ms(struct metadata_cache *m)
+{
+        int64_t until_ms;
+
+        pthread_rwlock_rdlock(&m->lock);
+        until_ms = m->failover.hold_until_ms;
+        pthread_rwlock_unlock(&m->lock);
+        return until_ms;
+}
+
+bool metadata_cache_is_suspect(struct metadata_cache *m, int32_t id)
+{
+        bool is_suspect;
+
+        pthread_rwlock_rdlock(&m->lock);
+        is_suspect = has_suspect(m) && m->failover.suspect_id == id;
+        pthread_rwlock_unlock(&m->lock);
+        return is_suspect;
+}
+
+static bool leads_requested(const struct metadata_cache *m, const struct metadata_request *req, int32_t id)
+{
+        for (int32_t i = 0; i < req->topics.n; i++)
+                if (leads_in(find_topic(m, req->topics.items[i].name, &req->topics.items[i].topic_id), id))
+                        return true;
+        return false;
+}
+
+bool metadata_cache_names_suspect(struct metadata_cache *m, const struct metadata_request *req,
+                                  int16_t version)
+{
+        bool names;
+
+        pthread_rwlock_rdlock(&m->lock);
+        names = has_suspect(m) &&
+                (metadata_request_wants_all(req, version) || leads_requested(m, req, m->failover.suspect_id));
+        pthread_rwlock_unlock(&m->lock);
+        return names;
+}
+
+bool metadata_cache_take_departure(struct metadata_cache *m, struct metadata_departure *ret)
+{
+        bool exists;
+
+        pthread_rwlock_wrlock(&m->lock);
+        exists = m->departure.at_ms > 0;
+        if (exists)
+                *ret = m->departure;
+        m->departure.at_ms = 0;
+        pthread_rwlock_unlock(&m->lock);
+        return exists;
+}
+
+bool metadata_cache_has_failed_over(struct metadata_cache *m, const struct metadata_departure *d,
+                                    struct wire_str name, const struct uuid *id)
+{
+        const struct cached_topic *t;
+        bool has;
+
+        pthread_rwlock_rdlock(&m->lock);
+        t = find_topic(m, name, id);
+        has = t && (t->leader_changed_ms > d->at_ms - LEADERS_AHEAD_MS || leads_in(t, d->broker.id));
+        pthread_rwlock_unlock(&m->lock);
+        return has;
+}
+
+int32_t metadata_cache_rank(struct metadata_cache *m, int32_t id)
+{
+        int32_t rank = 0;
+
+        pthread_rwlock_rdlock(&m->lock);
+        while (rank < m->n_brokers && m->brokers[rank].id < id)
+                rank++;
+        pthread_rwlock_unlock(&m->lock);
+        return rank;
+}

@@ -1,0 +1,28 @@
+/* What the metadata cache knows about brokers that have just failed; see failover_core.h. Any thread may call
+ * these functions. Times are those of clock_mono_ms(). */
+#pragma once
+
+#include "replica/metadata_cache.h"
+
+struct metadata_departure {
+        struct metadata_broker broker;
+        int64_t at_ms;
+};
+
+/* A replica fetcher's connection to broker @id has broken. */
+void metadata_cache_note_break(struct metadata_cache *m, int32_t id);
+/* Until when responses should not name the suspect. It is in the past if there is none. */
+int64_t metadata_cache_suspect_until_ms(struct metadata_cache *m);
+bool metadata_cache_is_suspect(struct metadata_cache *m, int32_t id);
+/* Whether the suspect still leads a partition that @req asks for. */
+bool metadata_cache_names_suspect(struct metadata_cache *m, const struct metadata_request *req,
+                                  int16_t version);
+
+/* Returns, once, the latest departure that neither a drain nor a crash explains. */
+bool metadata_cache_take_departure(struct metadata_cache *m, struct metadata_departure *ret);
+/* Whether a topic has got a new leader around the time of @d, or still needs one. @id counts if @name is
+ * empty. */
+bool metadata_cache_has_failed_over(struct metadata_cache *m, const struct metadata_departure *d,
+                                    struct wire_str name, const struct uuid *id);
+/* The number of live brokers with a lower ID. */
+int32_t metadata_cache_rank(struct metadata_cache *m, int32_t id);

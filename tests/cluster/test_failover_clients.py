@@ -1,0 +1,137 @@
+"""What the surviving brokers do for their clients after a crash, and after a lost host."""
+
+import concurrent.futures
+import itertools
+import socket
+import time
+import unittest
+
+import cluster as c
+import kafka_wire as k
+from group_link import GroupLink, serving_coordinator
+from harness import PATIENT, ClusterCase, is_closed
+from kafka_link import Link
+
+DISCONNECTS = "stepdown_net_lost_host_disconnects_total"
+
+
+class Case(ClusterCase):
+    sidecars = False
+    config = {**PATIENT, "offsets.topic.num.partitions": 1, "num.network.threads": 1}
+
+    def prepare(self, victim):
+        """The survivor leads partition 0 of both topics, and the victim partition 1 of `shared`."""
+        self.victim = victim
+        self.survivor, self.third = (b for b in self.cluster.brokers if b is not victim)
+        a, b = self.survivor.id, self.third.id
+        self.place("shared", [[a, b], [victim.id, a], [b, a]])
+        self.place("apart", [[a, b]])
+        self.producer("kgo", broker=victim, partition=1)
+
+    def link(self, software, broker=None):
+        link = self.enterContext(GroupLink(broker or self.survivor, "g"))
+        link.ask(18, 3, k.string(software, True) + k.string("1", True) + k.TAGS)
+        return link
+
+    def producer(self, software, topic="shared", broker=None, partition=0):
+        link = self.link(software, broker)
+        c.wait_for("a write succeeds", lambda: link.produce(topic, k.batch(), partition=partition)["error"] == 0)
+        return link
+
+    def lose_host(self):
+        """A frozen process closes no connection either."""
+        self.victim.freeze()
+        self.addCleanup(self.victim.kill)
+        self.victim.end_session()
+
+    def assert_open(self, link):
+        self.assertEqual(link.ask(18, 0, b"").i16(), 0)
+
+
+class Crash(Case):
+    def test_responses_that_name_the_dead_broker_wait_for_half_a_second(self):
+        self.prepare(serving_coordinator(self.cluster, "g"))
+        first, second, logged = self.link("kgo"), self.link("kgo"), len(self.survivor.log)
+        questions = (lambda: first.metadata(["shared"])["topics"][0]["partitions"][1]["leader"], second.coordinator)
+        began = time.monotonic()
+        self.victim.kill()  # without a sidecar, no failover follows
+        c.wait_for("the connection breaks", lambda: "fetch-failed" in self.survivor.log[logged:], interval=0.01)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            for named, at in pool.map(lambda ask: (ask(), time.monotonic()), questions):
+                self.assertEqual(named, self.victim.id)
+                self.assertGreater(at - began, 0.49)
+
+
+class LostHost(Case):
+    def test_only_connections_that_gain_are_ended(self):
+        self.prepare(self.cluster.controller())
+        last = self.producer("sarama")  # the least recently active connection is checked last
+        spared = [self.producer("apache-kafka-java"), self.producer("kgo", "apart"), self.link("kgo"),
+                  member := self.producer("kgo"), silent := self.producer("librdkafka")]
+        member.heartbeat(1, "m")
+        silent.send(0, 9, k.produce_body(9, [("shared", [(0, k.batch())])], acks=0))
+        silent.produce("shared", k.batch())
+        ended = [last, consumer := self.link("librdkafka"), *(self.producer("kgo") for _ in range(100))]
+        consumer.fetch("shared", 0)
+        began = time.monotonic()
+        self.lose_host()
+        self.assertTrue(all(is_closed(link.s) for link in ended))
+        self.assertGreater(time.monotonic() - began, 1.3)  # the probe, and then at most 250 per second
+        for link in spared:
+            self.assert_open(link)
+        self.assertEqual(self.survivor.metric(DISCONNECTS), len(ended))
+
+
+class Pipelined(Case):
+    def test_exactly_the_acknowledged_records_are_stored(self):
+        self.prepare(self.cluster[3])
+        link, body = self.producer("kgo"), k.produce_body(9, [("shared", [(0, k.batch())])], acks=1)
+        end, deadline = link.produce("shared", k.batch())["base_offset"] + 1, time.monotonic() + 60
+        self.lose_host()
+        for sent in itertools.takewhile(lambda _: time.monotonic() < deadline, itertools.count()):
+            link.send(0, 9, body)
+            if sent >= 20:
+                if not link.s.recv(1, socket.MSG_PEEK):
+                    break
+                link.receive(0, 9)
+                end += 1
+        self.assertEqual(self.survivor.metric(DISCONNECTS), 1)
+        with Link(self.survivor, 60) as again:
+            self.assertEqual(again.produce("shared", k.batch())["base_offset"], end)
+
+
+class Disabled(Case):
+    @staticmethod
+    def config(broker):
+        return Case.config | {"lost.host.disconnect.enable": broker.id != 1}
+
+    def test_the_key_keeps_the_connections(self):
+        self.prepare(self.cluster[3])
+        kept, ended = self.producer("kgo"), self.producer("kgo", broker=self.third, partition=2)
+        self.lose_host()
+        self.assertTrue(is_closed(ended.s))  # the turn of broker 1 would have been earlier
+        self.assert_open(kept)
+
+
+class OtherDepartures(Case):
+    def test_a_stop_and_a_crash_do_not_count_even_if_the_host_then_falls_silent(self):
+        self.prepare(self.cluster[3])
+        link, logged = self.producer("kgo"), len(self.survivor.log)
+        self.victim.kill()
+        c.wait_for("the connection breaks", lambda: "fetch-failed" in self.survivor.log[logged:])
+        with socket.create_server((self.victim.host, self.victim.settings["kafka"])):
+            self.victim.end_session()
+            self.assert_stays_open(link)
+        self.start_stopped()
+        self.elect_preferred()
+        self.victim.stop()
+        self.assert_stays_open(link)
+
+    def assert_stays_open(self, link):
+        """For longer than a probe and a turn take."""
+        link.s.settimeout(3)
+        self.assertFalse(is_closed(link.s))
+
+
+if __name__ == "__main__":
+    unittest.main()
