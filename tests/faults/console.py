@@ -201,11 +201,14 @@ class Console:
             end(self.history.failures, broker.id)
         self.note(f"the {how} is over")
 
+    def kill(self, broker):
+        self.record_exit(broker)
+        broker.process.kill()
+        broker.process.wait(60)
+
     def crash(self, broker):
         with self.failing([broker], "crash"):
-            self.record_exit(broker)
-            broker.process.kill()
-            broker.process.wait(60)
+            self.kill(broker)
             self.rig.wait_missed([broker])
 
     def restart_sidecar(self, broker):

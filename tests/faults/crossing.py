@@ -21,7 +21,7 @@ from witnesses import Witnesses
 OPERATIONS = ("stop", "restart", "drain", "roll", "demote", "decommission", "shutdown")
 STATES = ("healthy", "behind", "dead", "drained", "catching-up", "reassigning", "stuck")
 EVENTS = ("none", "crash-this", "crash-other", "crash-controller", "expire-this", "expire-other", "expire-controller",
-          "expire-all", "restart-sidecar", "restart-hook")
+          "expire-all", "restart-sidecar", "restart-hook", "lose-other", "lose-controller")
 
 LINK_BYTES_PER_S = 16000
 BACKLOG_KB = 224  # per partition; followers need longer for it than a session needs to expire
@@ -293,6 +293,15 @@ class Crossing:
             if self.choose("Restart=on-failure", (True, False)):
                 self.console.watch(2)
                 self.settle("the crashed broker starts", self.console.background(self.console.start, broker).done)
+
+    def event_lose(self, whom):
+        """The host fails without closing a connection, and stays unreachable until the others have reacted."""
+        for broker in self.victims(whom):
+            with self.console.failing([broker], "loss of the host"), self.rig.unreachable(broker):
+                self.console.kill(broker)
+                self.console.may_terminate.set()
+                self.rig.wait_missed([broker])
+                self.console.watch(DWELL_S)
 
     def event_expire(self, whom):
         brokers = self.victims(whom)

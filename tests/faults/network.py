@@ -81,6 +81,16 @@ def dropping(routes):
 
 
 @contextlib.contextmanager
+def unreachable(broker):
+    """The broker's host neither sends nor receives."""
+    ip(f"link set {broker.port_name} nomaster")
+    try:
+        yield
+    finally:
+        ip(f"link set {broker.port_name} master switch")
+
+
+@contextlib.contextmanager
 def blocking(links):
     """For each (broker, other), a firewall drops the connections that the broker opens to the other."""
 

@@ -84,6 +84,9 @@ class Rig:
         self.broken_link = (follower, leader)
         return network.blocking([(follower, leader)])
 
+    def unreachable(self, broker):
+        return network.unreachable(broker)
+
     def wait_sessions(self, what, brokers, condition):
         with ZooKeeperClient(self.cluster.servers[0], 60) as zk:
             c.wait_for(what, lambda: all(condition(b, zk.session_of(f"/{self.cluster.dir.name}/brokers/ids/{b.id}"))

@@ -21,7 +21,7 @@ class Plans(unittest.TestCase):
 
     def test_further_triples_are_new_and_depend_only_on_the_seed(self):
         cases = further(1, 150, *LISTS)
-        self.assertEqual(len({case[:3] for case in pairs(1) + cases}), 70 + 150)
+        self.assertEqual(len({case[:3] for case in pairs(1) + cases}), 84 + 150)
         self.assertEqual(cases, further(1, 150, *LISTS))
 
 
@@ -38,7 +38,7 @@ class Runs(unittest.TestCase):
         self.cross(len(FEW), *FEW)
 
     def test_every_pair(self):
-        self.cross(70, "--pairs")
+        self.cross(84, "--pairs")
 
     def test_twenty_healthy_rolls_are_protected(self):
         output = self.cross(20, "--triples=20", "--operation=roll", "--state=healthy", "--event=none")

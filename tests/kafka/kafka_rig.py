@@ -158,6 +158,9 @@ class KafkaRig:
     def slow_links(self, bytes_per_second):
         return network.slowing(self.cluster.servers, bytes_per_second)
 
+    def unreachable(self, broker):
+        return network.unreachable(broker)
+
     def block_link(self, follower, leader):
         return network.blocking([(follower, leader)])
 
