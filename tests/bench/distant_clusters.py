@@ -1,6 +1,6 @@
 """Three brokers, Stepdown's or Apache Kafka's, on hosts of their own with a delay between all hosts.
 
-network() moves the calling process into a private namespace, which is the host of the clients and of ZooKeeper.
+network() moves the calling process into a private namespace, which is the host of the clients.
 """
 
 import ctypes
@@ -9,6 +9,7 @@ import subprocess
 from contextlib import ExitStack, contextmanager
 
 import cluster as c
+from ensemble import Server, UnpinnedCluster, recommended_timers
 from host_cluster import CLONE_NEWNET
 from kraft_cluster import KraftNode
 
@@ -76,6 +77,8 @@ class DistantCluster(c.Cluster):
 
 
 class Stepdown(DistantCluster):
+    """One ZooKeeper server shares the clients' host."""
+
     broker_class, zookeeper_host = DistantBroker, address(CLIENT_HOST)
 
     def start_zookeeper(self):
@@ -86,7 +89,25 @@ class Stepdown(DistantCluster):
         self.up(config={"min.insync.replicas": 2, "zookeeper.session.timeout.ms": 6000})
 
 
+class StepdownWithEnsemble(UnpinnedCluster, Stepdown):
+    """Each broker's host has a ZooKeeper server, just as each of Kafka's has a controller."""
+
+    def make_servers(self):
+        servers = [Server(self.dir / f"zk{i}", i, address(i)) for i in IDS]
+        for server in servers:
+            server.launcher, server.timers = launchers[server.id], recommended_timers()
+        return servers
+
+    def quorum_leader(self):
+        return self[self.zookeeper_leader().id]
+
+
 class Kafka(DistantCluster):
+    servers = ()
+
+    def quorum_leader(self):
+        return self.wait_healthy()
+
     def settings(self, node):
         """Each node is a broker and a controller, as in Stepdown."""
         return {"process.roles": "broker,controller", "min.insync.replicas": 2,

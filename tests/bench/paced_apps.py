@@ -67,9 +67,6 @@ class App:
         since_ms = now_ms()
         c.wait_for(f"{self.client} consumes", lambda: delays(self.events(), "consumed", since_ms, now_ms()), 120, 0.5)
 
-    def longest_ms(self, kind, from_ms, until_ms):
-        return max(delays(self.events(), kind, from_ms, until_ms))
-
     def figures(self, quiet_ms, begin_ms, end_ms):
         """Of the records sent in the quiet period before @begin_ms, and of those sent from then until @end_ms."""
         events = self.events()

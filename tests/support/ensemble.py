@@ -13,7 +13,7 @@ import re
 import signal
 import socket
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import cluster as c
@@ -23,6 +23,12 @@ JAVA = ("java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:
         "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dorg.slf4j.simpleLogger.showDateTime=true",
         "-Dzookeeper.jmx.log4j.disable=true", "-Dzookeeper.preAllocSize=1024",
         "-cp", "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar")
+USUAL_TIMERS = ("tickTime=2000", "initLimit=10", "syncLimit=5", "maxSessionTimeout=60000")
+
+
+def recommended_timers() -> list[str]:
+    manual = (c.ROOT / "docs/operating/zookeeper.md").read_text(encoding="utf-8")
+    return re.findall(r"^(?:tickTime|\w+Limit|\w+SessionTimeout)=\d+$", manual, re.M)
 
 
 @contextlib.contextmanager
@@ -37,6 +43,9 @@ def paused(pid: int) -> Iterator[None]:
 
 
 class Server:
+    timers: Sequence[str] = USUAL_TIMERS
+    launcher: Sequence[str] = ()
+
     def __init__(self, directory: Path, number: int, host: str) -> None:
         self.dir, self.id, self.host, self.port = directory, number, host, c.free_port()
         self.address = f"{host}:{self.port}"
@@ -44,10 +53,10 @@ class Server:
         self.process: subprocess.Popen[bytes] | None = None
 
     def configure(self, members: list["Server"]) -> None:
-        (self.dir / "data").mkdir(parents=True)
+        (self.dir / "data").mkdir(parents=True, exist_ok=True)
         (self.dir / "data/myid").write_text(str(self.id))
         (self.dir / "zoo.cfg").write_text("\n".join([
-            "tickTime=2000", "initLimit=10", "syncLimit=5", "maxSessionTimeout=60000", "maxClientCnxns=0",
+            *self.timers, "maxClientCnxns=0",
             f"dataDir={self.dir}/data", f"dataLogDir={self.dir}/log", f"clientPortAddress={self.host}",
             f"clientPort={self.port}", "admin.enableServer=false", "4lw.commands.whitelist=srvr,mntr,cons",
             *(member.membership for member in members), ""]))
@@ -55,7 +64,7 @@ class Server:
     def start(self) -> None:
         with open(self.dir / "zookeeper.log", "ab") as log:
             self.process = subprocess.Popen(
-                [*JAVA, "org.apache.zookeeper.server.quorum.QuorumPeerMain", self.dir / "zoo.cfg"],
+                [*self.launcher, *JAVA, "org.apache.zookeeper.server.quorum.QuorumPeerMain", self.dir / "zoo.cfg"],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
     def kill(self) -> None:

@@ -11,9 +11,11 @@ data:
   zoo.cfg: |
     dataDir=/var/lib/zookeeper
     clientPort=2181
-    tickTime=2000
-    initLimit=10
-    syncLimit=5
+    tickTime=500
+    initLimit=40
+    syncLimit=8
+    minSessionTimeout=4000
+    maxSessionTimeout=40000
     maxClientCnxns=0
     admin.enableServer=false
     autopurge.purgeInterval=1
