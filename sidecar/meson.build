@@ -15,6 +15,7 @@ sidecar_lib = static_library('sidecar', files(
         'doctor/doctor_core.c',
         'doctor/findings.c',
         'doctor/host_facts.c',
+        'doctor/production_core.c',
         'doctor/shutdown_core.c',
         'drain/active_drain.c',
         'drain/drain_hold.c',

@@ -308,6 +308,26 @@ groups:
           description: The broker (port 9644) or its sidecar (9645) is down or cannot be reached.
           runbook: docs/operating/troubleshooting.md#the-sidecar-is-down
 
+      # The failover and the restart are too fast for any other alert.
+      - alert: StepdownBrokerCrashesRepeatedly
+        expr: increase(stepdown_broker_crashes_total[1h]) >= 2
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The broker beside {{ $labels.instance }} has crashed more than once within an hour"
+          description: Each crash can lose records written with acks=1. Check its log, and the kernel's for a lack of memory.
+          runbook: docs/operating/crashes.md#when-a-broker-crashes
+
+      # The gauge is also 0 while the broker restarts. Sidecars beside other kinds of broker do not export it.
+      - alert: StepdownBrokerUnwatched
+        expr: stepdown_broker_watched == 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The sidecar on {{ $labels.instance }} would not notice a crash of its broker"
+          description: A failover would wait for the session timeout. Check that the broker runs, as the same user as the sidecar.
+          runbook: docs/operating/crashes.md#when-a-broker-crashes
+
       - alert: StepdownZooKeeperSessionLost
         expr: stepdown_session_lost == 1
         for: 1m

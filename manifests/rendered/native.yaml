@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/native: change it there.
-# sources: 92f009fd2344a013
+# sources: 4ebec0d4c5166b02
 ---
 apiVersion: v1
 automountServiceAccountToken: false

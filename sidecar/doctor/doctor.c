@@ -9,6 +9,7 @@
 #include "base/fs.h"
 #include "base/json_get.h"
 #include "doctor/host_facts.h"
+#include "doctor/production_core.h"
 #include "doctor/shutdown_core.h"
 #include "driver/check_facts_core.h"
 
@@ -127,6 +128,19 @@ static void on_examined(const struct controller_result *reply, void *userdata)
                 finish(d);
 }
 
+static void on_cluster(const struct controller_result *reply, void *userdata)
+{
+        struct doctor *d = userdata;
+
+        doctor_judge_redundancy(reply->doc ? &reply->doc->cluster : NULL, reply->message, &d->findings);
+        survey_host(d);
+}
+
+static void check_redundancy(struct doctor *d)
+{
+        send_request(d, DRIVER_CLUSTER, NULL, on_cluster);
+}
+
 /* A broker authorizes a request before it reads the body, and rejects `force` without a reason. So this
  * request tests the token and starts nothing. */
 static const struct stop_request invalid_ask = {.drain_id = "",
@@ -147,7 +161,7 @@ static void on_loaded_token(const struct controller_result *reply, void *userdat
         if (!is_authorized(reply))
                 findings_add(&d->findings, "rights", FINDING_FAILED, "run: systemctl reload stepdown-sidecar",
                              "the sidecar still uses the previous token: %s", reply->message);
-        survey_host(d);
+        check_redundancy(d);
 }
 
 /* The hook reads the token's file in a reboot, but other stops go through the sidecar, so both must work. */
@@ -164,18 +178,21 @@ static void test_loaded_token(struct doctor *d)
 static void on_rights(const struct controller_result *reply, void *userdata)
 {
         struct doctor *d = userdata;
+        const struct http_identity who = sidecar_config_identity(d->has_fresh ? &d->fresh : d->config);
 
-        if (is_authorized(reply))
+        if (is_authorized(reply)) {
                 findings_add(&d->findings, "rights", FINDING_OK, "",
                              "the admin API accepts drain requests from this host");
-        else
+                doctor_judge_admin_access(&who, &d->findings);
+        } else {
                 findings_add(&d->findings, "rights", FINDING_FAILED,
                              "set admin.token.file to the brokers' token, and check the admin.tls settings",
                              "%s", reply->message);
+        }
         if (is_authorized(reply) && d->has_fresh && strcmp(d->fresh.token ?: "", d->config->token ?: "") != 0)
                 test_loaded_token(d);
         else
-                survey_host(d);
+                check_redundancy(d);
 }
 
 static void test_rights(struct doctor *d)

@@ -53,7 +53,8 @@ class Doctor(ClusterCase):
     def test_a_working_stop_path_passes_and_starts_no_drain(self):
         self.start_sidecar()
         self.assertEqual(self.doctor(0), {"sidecar": "ok", "configuration": "ok", "hook": "warning", "timeouts": "ok",
-                                          "identity": "ok", "controller": "ok", "rights": "ok"})
+                                          "identity": "ok", "controller": "ok", "rights": "ok", "racks": "warning",
+                                          "zookeeper": "warning"})
         r = self.cluster.client("drains", "--json", "--config", self.cluster.brokers[0].dir / "sidecar.yaml")
         self.assertEqual(json.loads(r.stdout)["drains"], [])
 

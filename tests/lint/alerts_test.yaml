@@ -183,3 +183,36 @@ tests:
               description: The stops of Kafka's pods fail, or go ahead unchecked. Repair the gate's pods, or set mode=warn.
               runbook: docs/operating/kubernetes-gate.md#if-the-gate-is-down
       - {eval_time: 20m, alertname: StepdownGateDown, exp_alerts: *gate-down}
+
+  - name: one broker crashes twice with a restart of its sidecar in between, and another crashes once
+    interval: 1m
+    input_series:
+      - {series: 'stepdown_broker_crashes_total{job="a", instance="b1:9645"}', values: '0x9 1x9 0x9 1x60'}
+      - {series: 'stepdown_broker_crashes_total{job="a", instance="b2:9645"}', values: '5x9 6x80'}
+    alert_rule_test:
+      - {eval_time: 29m, alertname: StepdownBrokerCrashesRepeatedly, exp_alerts: []}
+      - eval_time: 32m
+        alertname: StepdownBrokerCrashesRepeatedly
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, instance: 'b1:9645'}
+            exp_annotations:
+              summary: The broker beside b1:9645 has crashed more than once within an hour
+              description: Each crash can lose records written with acks=1. Check its log, and the kernel's for a lack of memory.
+              runbook: docs/operating/crashes.md#when-a-broker-crashes
+      - {eval_time: 75m, alertname: StepdownBrokerCrashesRepeatedly, exp_alerts: []}
+
+  - name: one broker is unwatched until its repair, and another only during a long restart
+    interval: 1m
+    input_series:
+      - {series: 'stepdown_broker_watched{job="a", instance="b1:9645"}', values: '0x39 1x10'}
+      - {series: 'stepdown_broker_watched{job="a", instance="b2:9645"}', values: '1x19 0x19 1x10'}
+    alert_rule_test:
+      - eval_time: 35m
+        alertname: StepdownBrokerUnwatched
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, instance: 'b1:9645'}
+            exp_annotations:
+              summary: The sidecar on b1:9645 would not notice a crash of its broker
+              description: A failover would wait for the session timeout. Check that the broker runs, as the same user as the sidecar.
+              runbook: docs/operating/crashes.md#when-a-broker-crashes
+      - {eval_time: 45m, alertname: StepdownBrokerUnwatched, exp_alerts: []}

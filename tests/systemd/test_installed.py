@@ -1,5 +1,6 @@
 """What is installed beside the programs, used as it is installed; and the commands that docs/operating shows."""
 
+import json
 import re
 import unittest
 
@@ -92,10 +93,8 @@ class Operations(HostsCase):
         for i in self.cluster.ids:
             c.wait_for("it has stopped", lambda i=i: self.show(i, "ActiveState") in ("inactive", "failed"), interval=0.1)
 
-    def test_every_command_of_the_operations_page_runs(self):
-        self.restart_all()
-        self.name_hosts()
-        for heading in ("Install", "First cluster", "Stop, restart, reboot", "Manual upgrade", "Runbooks"):
+    def run_sections(self, *headings):
+        for heading in headings:
             blocks = commands(heading)
             self.assertTrue(blocks, heading)
             for block in blocks:
@@ -104,6 +103,22 @@ class Operations(HostsCase):
                     self.run_block(i, block)
                 if everywhere and heading != "Install":
                     self.wait_in_sync()
+
+    def doctors_warnings(self, i):
+        report = json.loads(self.sh(i, "stepdown doctor --json", check=True).stdout)
+        return {f["name"]: f["message"] for f in report["findings"] if f["result"] == "warning"}
+
+    def test_every_command_of_the_operations_page_runs(self):
+        self.restart_all()
+        self.name_hosts()
+        self.run_sections("Install", "First cluster")
+        self.assertEqual(set(self.doctors_warnings(1)), {"racks", "admin_token", "alerts"})
+        for i in self.cluster.ids:
+            self.sh(i, "mkdir -p /root && echo a-secret >/root/admin.token", check=True)
+        self.run_sections("Stop, restart, reboot", "Complete the hosts' configuration", "Manual upgrade")
+        for i in self.cluster.ids:
+            self.assertEqual(self.doctors_warnings(i), {})
+        self.run_sections("Runbooks")
 
     def test_the_packages_named_hold_every_library(self):
         text = (c.ROOT / "docs" / "operating" / "install.md").read_text(encoding="utf-8")

@@ -6,4 +6,12 @@ zookeeper.connect: 10.0.0.1:2181,10.0.0.2:2181,10.0.0.3:2181
 # How long the partitions of a lost host wait for a new leader.
 zookeeper.session.timeout.ms: 6000
 log.dirs: /var/lib/stepdown-broker/data
+# Three copies of each record, of which two must exist before an acks=all write is acknowledged.
+default.replication.factor: 3
 min.insync.replicas: 2
+# A mistyped name is an error instead of a new topic.
+auto.create.topics.enable: false
+# For production, also set these; see docs/operating/production.md.
+# broker.rack: zone-1
+# memory.limit.bytes: 2147483648
+# admin.token.file: /etc/stepdown/admin.token

@@ -6,3 +6,6 @@ admin.endpoints: http://10.0.0.11:9644,http://10.0.0.12:9644,http://10.0.0.13:96
 deadline.policy: block
 # `systemctl stop` on every host is a mistake, unless you have run `stepdown drain --cluster-shutdown`.
 shutdown.detect: false
+# For production, also set these; see docs/operating/production.md.
+# http.listener: :9645
+# admin.token.file: /etc/stepdown/admin.token

@@ -1,4 +1,5 @@
 #include "doctor/doctor_core.h"
+#include "doctor/production_core.h"
 #include "host_fixture.h"
 
 #define HOOK "['/usr/libexec/stepdown/execstop']"
@@ -291,6 +292,54 @@ static void too_few_replicas_fail_and_a_single_one_warns(void **state)
         assert_false(findings_are_protected(&found));
 }
 
+/* Also forgets the finding. */
+static void assert_only_finding(const char *name, enum finding_result result)
+{
+        assert_int_equal(found.n, 1);
+        assert_string_equal(found.items[0].name, name);
+        assert_int_equal(found.items[0].result, result);
+        found.n = 0;
+}
+
+static void missing_redundancy_warns_but_never_fails(void **state)
+{
+        struct doc_member brokers[] = {{.id = 1, .rack = "a"}, {.id = 2, .rack = "b"}};
+        struct cluster_doc cluster = {.zookeeper_connect = "a:1,b:1,c:1/kafka", .brokers = {brokers, 2}};
+
+        (void)state;
+        found.n = 0;
+        doctor_judge_redundancy(&cluster, "", &found);
+        assert_int_equal(found.n, 0);
+
+        brokers[1].rack = "";
+        doctor_judge_redundancy(&cluster, "", &found);
+        assert_only_finding("racks", FINDING_WARNING);
+
+        brokers[1].rack = "b";
+        cluster.zookeeper_connect = "a:1,b:1/x,y";
+        doctor_judge_redundancy(&cluster, "", &found);
+        assert_only_finding("zookeeper", FINDING_WARNING);
+
+        cluster.zookeeper_connect = NULL;
+        doctor_judge_redundancy(&cluster, "", &found);
+        assert_only_finding("zookeeper", FINDING_UNKNOWN);
+
+        doctor_judge_redundancy(NULL, "timed out", &found);
+        assert_int_equal(findings_count(&found, FINDING_UNKNOWN), 2);
+        assert_true(findings_are_protected(&found));
+}
+
+static void an_admin_api_without_credentials_warns(void **state)
+{
+        (void)state;
+        found.n = 0;
+        doctor_judge_admin_access(&(struct http_identity){.token = "secret"}, &found);
+        doctor_judge_admin_access(&(struct http_identity){.cert = "/client.pem"}, &found);
+        assert_int_equal(found.n, 0);
+        doctor_judge_admin_access(&(struct http_identity){.cert = "", .ca = "/ca.pem"}, &found);
+        assert_only_finding("admin_token", FINDING_WARNING);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -306,6 +355,8 @@ int main(void)
                 cmocka_unit_test(a_later_result_never_hides_a_worse_one),
                 cmocka_unit_test(a_set_limit_must_hold_the_queue_and_block_is_recommended),
                 cmocka_unit_test(too_few_replicas_fail_and_a_single_one_warns),
+                cmocka_unit_test(missing_redundancy_warns_but_never_fails),
+                cmocka_unit_test(an_admin_api_without_credentials_warns),
                 cmocka_unit_test(a_malformed_report_is_an_error),
         };
 

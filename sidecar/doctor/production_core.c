@@ -1,0 +1,64 @@
+#include "doctor/production_core.h"
+
+#include <inttypes.h>
+
+#define ENSEMBLE_MIN 3 /* the smallest whose majority survives the loss of a server */
+
+static bool is_set(const char *text)
+{
+        return text && text[0];
+}
+
+static void judge_racks(const struct cluster_doc *cluster, struct findings *f)
+{
+        for (size_t i = 0; i < cluster->brokers.n; i++) {
+                const struct doc_member *broker = &cluster->brokers.items[i];
+
+                /* Placement ignores all racks while one broker has none. */
+                if (!is_set(broker->rack)) {
+                        findings_add(f, "racks", FINDING_WARNING, "set broker.rack on every broker",
+                                     "broker %" PRId32
+                                     " has no rack, so new topics are not spread across racks",
+                                     broker->id);
+                        return;
+                }
+        }
+}
+
+static void judge_ensemble(const char *connect, struct findings *f)
+{
+        int servers = 1;
+
+        /* An earlier release does not report its addresses. */
+        if (!is_set(connect)) {
+                findings_add(f, "zookeeper", FINDING_UNKNOWN, "",
+                             "the controller does not report zookeeper.connect");
+                return;
+        }
+        for (const char *at = connect; *at && *at != '/'; at++)
+                servers += *at == ',';
+        if (servers < ENSEMBLE_MIN)
+                findings_add(f, "zookeeper", FINDING_WARNING,
+                             "run three ZooKeeper servers, and list each of them in zookeeper.connect",
+                             "zookeeper.connect lists fewer than three servers, so the loss of one may stop "
+                             "all leader elections");
+}
+
+void doctor_judge_redundancy(const struct cluster_doc *cluster, const char *why, struct findings *f)
+{
+        if (!cluster) {
+                findings_add(f, "racks", FINDING_UNKNOWN, "", "%s", why);
+                findings_add(f, "zookeeper", FINDING_UNKNOWN, "", "%s", why);
+                return;
+        }
+        judge_racks(cluster, f);
+        judge_ensemble(cluster->zookeeper_connect, f);
+}
+
+void doctor_judge_admin_access(const struct http_identity *accepted, struct findings *f)
+{
+        if (!is_set(accepted->token) && !is_set(accepted->cert))
+                findings_add(f, "admin_token", FINDING_WARNING,
+                             "set admin.token.file for all sidecars, and then for the brokers",
+                             "any client that reaches the admin listener can drain a broker");
+}
