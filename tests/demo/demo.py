@@ -243,16 +243,18 @@ class Demo:
         s = {key: sum(x.get(key, 0) for x in stats) for key in ("acked", "consumed", "failed")}
         by_id = {b["id"]: b for b in v["brokers"]}
         lines = [f"  {phase}", f"  acknowledged {s.get('acked', 0):>9,}   consumed {s.get('consumed', 0):>9,}   failed {s.get('failed', 0)}"]
-        plain = []
+        led = []
         for i in self.cluster.ids:
             b = by_id.get(i)
             state, text = self.cluster.state(i)
             leads = f"leads {b['leaders']:>3}" if b else "leads   -"
             mark = "*" if v["controller"] == i else " "
             lines.append(f"  broker {i}{mark} {state:<26} {leads}   {text}")
-            plain.append(f"{i}:{state.split()[0]},{b['leaders'] if b else '-'}")
+            led.append(str(b["leaders"]) if b else "offline")
         self.display.block(
-            lines, f"[{time.monotonic() - self.started:6.1f} s] {phase}: acked={s.get('acked', 0)} " + " ".join(plain)
+            lines,
+            f"[{time.monotonic() - self.started:6.1f} s] {phase}; {s['acked']:,} messages acknowledged; "
+            f"partitions led by brokers 1-{len(led)}: {', '.join(led) if by_id else 'unknown'}",
         )
         return v
 

@@ -43,6 +43,26 @@ class FakeApt(unittest.TestCase):
         self.assertRegex(r.stderr, r"install .*--no-install-recommends gcc\n")
 
 
+class BuildIntoAPipe(unittest.TestCase):
+    def build(self, command):
+        """Runs @command for each of 100 files."""
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        steps = "".join(f"build file{i}: step\n" for i in range(100))
+        (folder / "build.ninja").write_text(f"rule step\n  command = {command}\n{steps}")
+        return subprocess.run([ROOT / "tests/support/setup", "build", folder], capture_output=True, text=True,
+                              timeout=120, check=False)
+
+    def test_it_reports_its_progress(self):
+        r = self.build("true")
+        self.assertEqual((r.returncode, r.stdout.splitlines()),
+                         (0, [f"setup: built {n} of 100 files ({n}%)" for n in range(5, 101, 5)]))
+
+    def test_a_failure_shows_the_compilers_output(self):
+        r = self.build("echo syntax error; false")
+        self.assertEqual(r.returncode, 1)
+        self.assertIn("syntax error", r.stderr.splitlines())
+
+
 class CallersShell(unittest.TestCase):
     def test_only_the_settings_of_the_tests_reach_them(self):
         names = ("STEPDOWN_ENDPOINTS", "STEPDOWN_ZOOKEEPER_CONNECT", "STEPDOWN_SIDECAR_STATE_DIR", "KUBECONFIG",

@@ -22,6 +22,7 @@ class BadConfig(unittest.TestCase):
         self.assertEqual(r.returncode, 0)
         self.assertEqual(r.stdout.count("still serving. Waiting for the drain slot"), 2)
         self.assertRegex(r.stdout, "lost=0 .* drains=3")
+        self.assertRegex(r.stdout, r"\d messages acknowledged; partitions led by brokers 1-3: \w+, \w+, \w+\n")
 
     def test_with_plain_processes(self):
         self.assert_succeeds("--plain")
