@@ -6,6 +6,7 @@ foreach name : [
     'health_core',
     'isolation_core',
     'quota_core',
+    'recent_core',
     'reserve_core',
     'security',
     'session_core',
