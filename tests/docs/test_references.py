@@ -5,6 +5,8 @@ import unittest
 
 from pages import FOLDERS, ROOT, pages, prose, sources
 
+BROKEN_IN_PACKAGE = ("docs/operating/crashes.md", "../../tests/bench/README.md#session-timeout")
+
 
 def resolves(base, target):
     name, _, anchor = target.partition("#")
@@ -49,6 +51,19 @@ class References(unittest.TestCase):
             return resolves(page if link.startswith("#") else page.parent, link)
 
         self.assert_all(find(r"\]\((?!https?:)([^)]+)\)", pages()), valid)
+
+    def test_links_stay_within_the_installed_manual(self):
+        manual = ROOT / "docs"
+        lists = re.findall(r"exclude_\w+: \[(.*?)\]", sources()["docs/meson.build"])
+        excluded = re.findall(r"'(.*?)'", " ".join(lists))
+        self.assertIn("man", excluded)
+
+        def is_installed(name, link):
+            target = ((ROOT / name).parent / link.partition("#")[0]).resolve()
+            return target.is_relative_to(manual) and not any(target.is_relative_to(manual / x) for x in excluded)
+
+        links = find(r"\]\((?!https?:)([^)]+)\)", {n: text for n, text in pages().items() if n.startswith("docs/")})
+        self.assert_all([link for link in links if link != BROKEN_IN_PACKAGE], is_installed)
 
     def test_the_indexes_list_every_page(self):
         manual, decisions = "docs/README.md", "docs/internals/decisions/README.md"
