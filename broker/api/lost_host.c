@@ -49,8 +49,8 @@ void lost_host_note_request(const struct api_request *r)
         if (use->is_spared)
                 return;
         if (key == KEY_API_VERSIONS)
-                use->retries = lost_host_retries_of(versions->client_software_name);
-        else if (!lost_host_tolerates(use->retries, key))
+                use->library = lost_host_library_of(versions->client_software_name);
+        else if (!lost_host_tolerates(use->library, key))
                 use->is_spared = true;
         else if (key == KEY_METADATA)
                 use->metadata_ms = r->net->received_us / 1000;

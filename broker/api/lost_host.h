@@ -11,7 +11,7 @@
 
 /* What a connection has been used for. Starts zeroed, and belongs to the thread that handles its requests. */
 struct client_use {
-        enum client_retries retries;
+        enum client_library library;
         bool is_spared;
         int64_t metadata_ms; /* when it last requested metadata */
         /* The first topic of its latest Produce or Fetch request, by ID or by name. */

@@ -9,26 +9,26 @@
  * reports the disconnection to its application, so a library that is not listed is left alone. */
 static const struct {
         const char *prefix;
-        enum client_retries retries;
+        enum client_library library;
 } libraries[] = {
-        {"librdkafka", RETRIES_PRODUCE_AND_FETCH},
-        {"confluent-kafka-", RETRIES_PRODUCE_AND_FETCH},
-        {"kgo", RETRIES_PRODUCE_AND_FETCH},
-        {"sarama", RETRIES_PRODUCE},
+        {"librdkafka", LIBRARY_RDKAFKA},
+        {"confluent-kafka-", LIBRARY_RDKAFKA},
+        {"kgo", LIBRARY_FRANZ_GO},
+        {"sarama", LIBRARY_SARAMA},
 };
 
-enum client_retries lost_host_retries_of(struct wire_str software)
+enum client_library lost_host_library_of(struct wire_str software)
 {
         for (size_t i = 0; i < ARRAY_SIZE(libraries); i++) {
                 size_t n = strlen(libraries[i].prefix);
 
                 if (software.len >= (int32_t)n && memcmp(software.data, libraries[i].prefix, n) == 0)
-                        return libraries[i].retries;
+                        return libraries[i].library;
         }
-        return RETRIES_NOTHING;
+        return LIBRARY_OTHER;
 }
 
-bool lost_host_tolerates(enum client_retries retries, int16_t key)
+bool lost_host_tolerates(enum client_library library, int16_t key)
 {
         switch (key) {
         case KEY_API_VERSIONS:
@@ -38,11 +38,12 @@ bool lost_host_tolerates(enum client_retries retries, int16_t key)
         case KEY_FIND_COORDINATOR:
         case KEY_INIT_PRODUCER_ID:
         case KEY_PRODUCE:
-                return retries != RETRIES_NOTHING;
+                return library != LIBRARY_OTHER;
         case KEY_FETCH:
         case KEY_LIST_OFFSETS:
         case KEY_OFFSET_FOR_LEADER_EPOCH:
-                return retries == RETRIES_PRODUCE_AND_FETCH;
+                /* sarama's consumer keeps waiting for the lost host. */
+                return library == LIBRARY_RDKAFKA || library == LIBRARY_FRANZ_GO;
         default:
                 /* Any other failed request could cause a rebalance, an abort or an application error. */
                 return false;

@@ -98,16 +98,17 @@ static bool leads_requested(const struct metadata_cache *m, const struct metadat
         return false;
 }
 
-bool metadata_cache_names_suspect(struct metadata_cache *m, const struct metadata_request *req,
-                                  int16_t version)
+int32_t metadata_cache_named_suspect(struct metadata_cache *m, const struct metadata_request *req,
+                                     int16_t version)
 {
-        bool names;
+        int32_t id = -1;
 
         pthread_rwlock_rdlock(&m->lock);
-        names = has_suspect(m) &&
-                (metadata_request_wants_all(req, version) || leads_requested(m, req, m->failover.suspect_id));
+        if (has_suspect(m) &&
+            (metadata_request_wants_all(req, version) || leads_requested(m, req, m->failover.suspect_id)))
+                id = m->failover.suspect_id;
         pthread_rwlock_unlock(&m->lock);
-        return names;
+        return id;
 }
 
 bool metadata_cache_take_departure(struct metadata_cache *m, struct metadata_departure *ret)

@@ -62,6 +62,19 @@ class Crash(Case):
                 self.assertGreater(at - began, 0.49)
 
 
+class Failover(Case):
+    def test_a_held_response_for_librdkafka_still_lists_the_dead_broker(self):
+        self.prepare(self.cluster[self.cluster.controller().id % 3 + 1])
+        link, logged = self.link("librdkafka"), len(self.survivor.log)
+        self.victim.kill()
+        c.wait_for("the connection breaks", lambda: "fetch-failed" in self.survivor.log[logged:], interval=0.01)
+        link.send(3, 9, k.metadata_body(9, ["shared"]))
+        self.link("kgo").metadata(["apart"])  # the only network thread has now read the first request too
+        self.victim.end_session()
+        self.assertIn(self.victim.id, k.metadata_answer(9, link.receive(3, 9)[1])["brokers"])
+        c.wait_for("later responses omit it", lambda: self.victim.id not in link.metadata(["shared"])["brokers"])
+
+
 class LostHost(Case):
     def test_only_connections_that_gain_are_ended(self):
         self.prepare(self.cluster.controller())

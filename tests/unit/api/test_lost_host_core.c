@@ -11,7 +11,7 @@
 
 static bool tolerates(const char *software, int16_t key)
 {
-        return lost_host_tolerates(lost_host_retries_of(wire_str(software)), key);
+        return lost_host_tolerates(lost_host_library_of(wire_str(software)), key);
 }
 
 static void only_known_libraries_are_disconnected(void **state)
