@@ -6,10 +6,9 @@
 
 #include "api/drain_wait.h"
 #include "api/guards.h"
-#include "api/held_metadata.h"
 #include "api/session.h"
 #include "base/clock.h"
-#include "replica/metadata_cache.h"
+#include "replica/metadata_failover.h"
 #include "replica/replica_manager.h"
 #include "wire/create_topics.h"
 #include "wire/describe_cluster.h"
@@ -237,7 +236,10 @@ static void respond(struct api_request *r)
                 metadata_admit_filling(res);
         if (may_omit(r) && is_from_application(r, res))
                 omit_drained(r, res);
-        held_metadata_keep_suspect(r, res);
+        /* After a crash too, one response must not both move a partition and omit its old leader. */
+        if (r->session->use.library == LIBRARY_RDKAFKA && is_from_application(r, res))
+                metadata_cache_list_suspect(r->api->env.metadata,
+                                            r->listener->secondary ? r->listener->name : "", &r->arena, res);
         tell_rights(r, req, res);
         for (int32_t i = 0; i < res->topics.n; i++)
                 disown_offline(r, &res->topics.items[i]);
@@ -254,7 +256,8 @@ void api_handle_metadata(struct api_request *r)
         /* A producer's acknowledgements would queue behind the response. */
         bool may_wait = req->topics.n > 0 && may_omit(r) && !atomic_load(&r->session->has_produced);
 
-        if (held_metadata_begin(r))
+        if (metadata_cache_names_suspect(r->api->env.metadata, req, r->header.api_version) &&
+            drain_wait_hold(r->api->failover_wait, r))
                 return;
         if (!may_wait || !drain_wait_hold(r->api->drain_wait, r))
                 respond(r);

@@ -34,7 +34,6 @@ struct api_request {
         int64_t patience_ms;        /* it may wait so long for what it asks for, and is not slow */
         bool metered;               /* a fetch that has a quota */
         int64_t throttled_until_ms; /* 0: not throttled */
-        struct metadata_response_broker *suspect; /* see held_metadata.h */
         struct loop_task task;
         struct list queue_node; /* on api.control_queue, or in a drain_wait */
 };

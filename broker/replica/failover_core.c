@@ -4,14 +4,16 @@
 
 static_assert(FAILOVER_HOLD_MS < FAILOVER_ALARM_MS, "another break must not prolong a hold");
 
-void failover_note_break(struct failover *f, int32_t id, int64_t now_ms)
+bool failover_note_break(struct failover *f, int32_t id, int64_t now_ms)
 {
         /* A flapping link must not keep delaying clients. */
         if (now_ms < f->alarm_until_ms || now_ms < f->hold_until_ms)
-                return;
+                return false;
         *f = (struct failover){.suspect_id = id,
                                .hold_until_ms = now_ms + FAILOVER_HOLD_MS,
+                               .listed_until_ms = now_ms + FAILOVER_LISTED_MS,
                                .alarm_until_ms = now_ms + FAILOVER_ALARM_MS};
+        return true;
 }
 
 void failover_note_replaced(struct failover *f)

@@ -8,17 +8,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define FAILOVER_HOLD_MS  500
-#define FAILOVER_ALARM_MS 60000 /* so long, an alarm that no departure confirms suppresses further ones */
+#define FAILOVER_HOLD_MS   500
+#define FAILOVER_LISTED_MS 1000  /* so long, some responses still list the suspect among the brokers */
+#define FAILOVER_ALARM_MS  60000 /* so long, an alarm that no departure confirms suppresses further ones */
 
 /* Starts zeroed. */
 struct failover {
         int32_t suspect_id;
-        int64_t hold_until_ms, alarm_until_ms;
+        int64_t hold_until_ms, listed_until_ms, alarm_until_ms;
 };
 
-/* The connection to the live broker @id, which leads partitions, has broken. */
-void failover_note_break(struct failover *f, int32_t id, int64_t now_ms);
+/* The connection to the live broker @id, which leads partitions, has broken. Returns whether it is the
+ * suspect from now on. */
+bool failover_note_break(struct failover *f, int32_t id, int64_t now_ms);
 /* The suspect leads nothing any more. */
 void failover_note_replaced(struct failover *f);
 /* Broker @id is no longer live. Returns whether its clients may be unaware of that. */

@@ -97,6 +97,7 @@ struct metadata_cache *metadata_cache_free(struct metadata_cache *m)
         free(m->brokers);
         free(m->listener);
         buf_done(&m->endpoints);
+        buf_done(&m->suspect_endpoints);
         free(m->cluster_id);
         pthread_rwlock_destroy(&m->lock);
         free(m);

@@ -1,5 +1,7 @@
 #include "replica/metadata_failover.h"
 
+#include <string.h>
+
 #include "base/clock.h"
 #include "replica/metadata_internal.h"
 #include "wire/metadata.h"
@@ -62,11 +64,61 @@ void metadata_review_suspect(struct metadata_cache *m)
                 failover_note_replaced(&m->failover);
 }
 
+static int copy_suspect_endpoints(struct metadata_cache *m, const struct metadata_broker *b)
+{
+        const struct cached_endpoint *all = (const struct cached_endpoint *)m->endpoints.data;
+        struct cached_endpoint own = {.broker_id = b->id, .port = b->port};
+        int r;
+
+        memcpy(own.host, b->host, sizeof(own.host));
+        m->suspect_endpoints.len = 0;
+        r = buf_append(&m->suspect_endpoints, &own, sizeof(own));
+        for (size_t i = 0; r == 0 && i < m->endpoints.len / sizeof(*all); i++)
+                if (all[i].broker_id == b->id)
+                        r = buf_append(&m->suspect_endpoints, &all[i], sizeof(*all));
+        return r;
+}
+
 void metadata_cache_note_break(struct metadata_cache *m, int32_t id)
 {
+        const struct metadata_broker *b;
+
         pthread_rwlock_wrlock(&m->lock);
-        if (metadata_find_broker(m, id) && leads_any(m, id))
-                failover_note_break(&m->failover, id, clock_mono_ms());
+        b = metadata_find_broker(m, id);
+        if (b && leads_any(m, id) && failover_note_break(&m->failover, id, clock_mono_ms()))
+                (void)copy_suspect_endpoints(m, b); /* without memory, it is not listed */
+        pthread_rwlock_unlock(&m->lock);
+}
+
+static void add_broker(const struct cached_endpoint *e, struct arena *a, struct metadata_response *res)
+{
+        struct metadata_response_broker *brokers =
+                arena_alloc(a, (size_t)res->brokers.n + 1, sizeof(*brokers));
+        const char *host = arena_strndup(a, e->host, strlen(e->host));
+
+        if (!brokers || !host)
+                return;
+        for (int32_t i = 0; i < res->brokers.n; i++) {
+                if (res->brokers.items[i].node_id == e->broker_id)
+                        return;
+                brokers[i] = res->brokers.items[i];
+        }
+        brokers[res->brokers.n++] = (struct metadata_response_broker){
+                .node_id = e->broker_id, .host = wire_str(host), .port = e->port, .rack = WIRE_NULL_STR};
+        res->brokers.items = brokers;
+}
+
+void metadata_cache_list_suspect(struct metadata_cache *m, const char *listener, struct arena *a,
+                                 struct metadata_response *res)
+{
+        pthread_rwlock_rdlock(&m->lock);
+        if (clock_mono_ms() < m->failover.listed_until_ms) {
+                const struct cached_endpoint *all = (const struct cached_endpoint *)m->suspect_endpoints.data;
+
+                for (size_t i = 0; i < m->suspect_endpoints.len / sizeof(*all); i++)
+                        if (strcmp(all[i].listener, listener) == 0)
+                                add_broker(&all[i], a, res);
+        }
         pthread_rwlock_unlock(&m->lock);
 }
 
@@ -98,17 +150,16 @@ static bool leads_requested(const struct metadata_cache *m, const struct metadat
         return false;
 }
 
-int32_t metadata_cache_named_suspect(struct metadata_cache *m, const struct metadata_request *req,
-                                     int16_t version)
+bool metadata_cache_names_suspect(struct metadata_cache *m, const struct metadata_request *req,
+                                  int16_t version)
 {
-        int32_t id = -1;
+        bool names;
 
         pthread_rwlock_rdlock(&m->lock);
-        if (has_suspect(m) &&
-            (metadata_request_wants_all(req, version) || leads_requested(m, req, m->failover.suspect_id)))
-                id = m->failover.suspect_id;
+        names = has_suspect(m) &&
+                (metadata_request_wants_all(req, version) || leads_requested(m, req, m->failover.suspect_id));
         pthread_rwlock_unlock(&m->lock);
-        return id;
+        return names;
 }
 
 bool metadata_cache_take_departure(struct metadata_cache *m, struct metadata_departure *ret)

@@ -14,9 +14,13 @@ void metadata_cache_note_break(struct metadata_cache *m, int32_t id);
 /* Until when responses should not name the suspect. It is in the past if there is none. */
 int64_t metadata_cache_suspect_until_ms(struct metadata_cache *m);
 bool metadata_cache_is_suspect(struct metadata_cache *m, int32_t id);
-/* The suspect's ID if it still leads a partition that @req asks for, and otherwise -1. */
-int32_t metadata_cache_named_suspect(struct metadata_cache *m, const struct metadata_request *req,
-                                     int16_t version);
+/* Whether the suspect still leads a partition that @req asks for. */
+bool metadata_cache_names_suspect(struct metadata_cache *m, const struct metadata_request *req,
+                                  int16_t version);
+/* Adds a suspect that has just departed to the brokers of @res, with its address on @listener, which is ""
+ * for the inter-broker listener. Without memory, @res stays as it is. */
+void metadata_cache_list_suspect(struct metadata_cache *m, const char *listener, struct arena *a,
+                                 struct metadata_response *res);
 
 /* Returns, once, the latest departure that neither a drain nor a crash explains. */
 bool metadata_cache_take_departure(struct metadata_cache *m, struct metadata_departure *ret);

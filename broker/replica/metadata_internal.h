@@ -37,6 +37,7 @@ struct metadata_cache {
         int32_t controller_id;
         struct filling filling;
         struct failover failover;
+        struct buf suspect_endpoints; /* struct cached_endpoint; the inter-broker one has no name */
         struct metadata_departure departure;
         struct metadata_broker *brokers; /* ascending by id */
         int32_t n_brokers;

@@ -63,16 +63,14 @@ class Crash(Case):
 
 
 class Failover(Case):
-    def test_a_held_response_for_librdkafka_still_lists_the_dead_broker(self):
+    def test_librdkafka_finds_the_dead_broker_listed_for_one_second(self):
         self.prepare(self.cluster[self.cluster.controller().id % 3 + 1])
-        link, logged = self.link("librdkafka"), len(self.survivor.log)
+        link, logged, began = self.link("librdkafka"), len(self.survivor.log), time.monotonic()
         self.victim.kill()
         c.wait_for("the connection breaks", lambda: "fetch-failed" in self.survivor.log[logged:], interval=0.01)
-        link.send(3, 9, k.metadata_body(9, ["shared"]))
-        self.link("kgo").metadata(["apart"])  # the only network thread has now read the first request too
         self.victim.end_session()
-        self.assertIn(self.victim.id, k.metadata_answer(9, link.receive(3, 9)[1])["brokers"])
-        c.wait_for("later responses omit it", lambda: self.victim.id not in link.metadata(["shared"])["brokers"])
+        c.wait_for("it is omitted", lambda: self.victim.id not in link.metadata(["shared"])["brokers"], interval=0.02)
+        self.assertGreater(time.monotonic() - began, 0.99)
 
 
 class LostHost(Case):
