@@ -32,11 +32,21 @@ static void note_topic(struct client_use *use, struct wire_str name, const struc
         use->topic_id = *id;
 }
 
-static void note_produce(struct client_use *use, const struct produce_request *req)
+static void note_produce(struct client_use *use, const struct produce_request *req, int64_t now_ms)
 {
-        use->is_spared = !lost_host_tolerates_produce(req->acks, req->transactional_id.len > 0);
-        if (req->topic_data.n > 0)
-                note_topic(use, req->topic_data.items[0].name, &req->topic_data.items[0].topic_id);
+        const struct produce_request_topic *t = req->topic_data.items;
+        bool is_same_topic;
+
+        use->habits.is_spared = !lost_host_tolerates_produce(req->acks, req->transactional_id.len > 0);
+        use->habits.produced_ms = now_ms;
+        if (req->topic_data.n < 1 || t->partition_data.n < 1)
+                return;
+        is_same_topic = t->name.len > 0 ? wire_str_equal(t->name, use->topic)
+                                        : uuid_equal(&t->topic_id, &use->topic_id);
+        if (t->partition_data.n > 1 || (is_same_topic && t->partition_data.items[0].index != use->partition))
+                use->habits.spreads = true;
+        use->partition = t->partition_data.items[0].index;
+        note_topic(use, t->name, &t->topic_id);
 }
 
 void lost_host_note_request(const struct api_request *r)
@@ -46,16 +56,17 @@ void lost_host_note_request(const struct api_request *r)
         struct client_use *use = &r->session->use;
         int16_t key = r->header.api_key;
 
-        if (use->is_spared)
+        if (use->habits.is_spared)
                 return;
         if (key == KEY_API_VERSIONS)
-                use->library = lost_host_library_of(versions->client_software_name);
-        else if (!lost_host_tolerates(use->library, key))
-                use->is_spared = true;
+                use->habits.library = lost_host_library_of(versions->client_software_name,
+                                                           versions->client_software_version);
+        else if (!lost_host_tolerates(use->habits.library, key))
+                use->habits.is_spared = true;
         else if (key == KEY_METADATA)
-                use->metadata_ms = r->net->received_us / 1000;
+                use->habits.metadata_ms = r->net->received_us / 1000;
         else if (key == KEY_PRODUCE)
-                note_produce(use, r->body);
+                note_produce(use, r->body, r->net->received_us / 1000);
         else if (key == KEY_FETCH && fetch->topics.n > 0)
                 note_topic(use, fetch->topics.items[0].topic, &fetch->topics.items[0].topic_id);
 }
@@ -69,8 +80,8 @@ bool api_should_dismiss(void *session, void *userdata)
         pthread_mutex_lock(&h->lock);
         lost = h->lost;
         pthread_mutex_unlock(&h->lock);
-        /* A client gains nothing if it already knows, or if the lost host led none of its topic. */
-        return !use->is_spared && use->metadata_ms <= lost.at_ms &&
+        /* A client gains nothing if the lost host led no partition of its topic. */
+        return lost_host_helps(&use->habits, lost.at_ms, clock_mono_ms()) &&
                metadata_cache_has_failed_over(h->env->metadata, &lost, wire_str(use->topic), &use->topic_id);
 }
 

@@ -11,9 +11,8 @@
 
 /* What a connection has been used for. Starts zeroed, and belongs to the thread that handles its requests. */
 struct client_use {
-        enum client_library library;
-        bool is_spared;
-        int64_t metadata_ms; /* when it last requested metadata */
+        struct client_habits habits;
+        int32_t partition; /* the first of its latest Produce request */
         /* The first topic of its latest Produce or Fetch request, by ID or by name. */
         struct uuid topic_id;
         char topic[TOPIC_NAME_SIZE];

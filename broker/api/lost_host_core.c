@@ -5,27 +5,36 @@
 
 #include "wire/codec.h"
 
-/* These abandon their requests to a broker that Metadata omits. The Java client keeps waiting, and kafka-go
- * reports the disconnection to its application, so a library that is not listed is left alone. */
-static const struct {
-        const char *prefix;
-        enum client_library library;
-} libraries[] = {
-        {"librdkafka", LIBRARY_RDKAFKA},
-        {"confluent-kafka-", LIBRARY_RDKAFKA},
-        {"kgo", LIBRARY_FRANZ_GO},
-        {"sarama", LIBRARY_SARAMA},
-};
+#define BUSY_MS 500
 
-enum client_library lost_host_library_of(struct wire_str software)
+/* A binding reports its own version first, as in "1.4.0-librdkafka-2.10.1". */
+static bool is_recent_rdkafka(struct wire_str version)
 {
-        for (size_t i = 0; i < ARRAY_SIZE(libraries); i++) {
-                size_t n = strlen(libraries[i].prefix);
+        static const char marker[] = "rdkafka-";
+        char text[64] = "";
+        const char *own;
 
-                if (software.len >= (int32_t)n && memcmp(software.data, libraries[i].prefix, n) == 0)
-                        return libraries[i].library;
-        }
-        return LIBRARY_OTHER;
+        if (version.len > 0)
+                memcpy(text, version.data, MIN((size_t)version.len, sizeof(text) - 1));
+        own = strstr(text, marker);
+        own = own ? own + strlen(marker) : text;
+        return own[0] <= '9' && strverscmp(own, "2.10") >= 0;
+}
+
+/* These abandon their requests to a broker that Metadata omits. Any other library is left alone: the Java
+ * client keeps waiting, kafka-go reports the disconnection to its application, and librdkafka before 2.10
+ * lets new records overtake those in flight. */
+enum client_library lost_host_library_of(struct wire_str software, struct wire_str version)
+{
+        static const char binding[] = "confluent-kafka-";
+        bool is_binding = software.len >= (int32_t)strlen(binding) &&
+                          memcmp(software.data, binding, strlen(binding)) == 0;
+
+        if ((is_binding || wire_str_equal(software, "librdkafka")) && is_recent_rdkafka(version))
+                return LIBRARY_RDKAFKA;
+        if (wire_str_equal(software, "kgo"))
+                return LIBRARY_FRANZ_GO;
+        return wire_str_equal(software, "sarama") ? LIBRARY_SARAMA : LIBRARY_OTHER;
 }
 
 bool lost_host_tolerates(enum client_library library, int16_t key)
@@ -54,6 +63,20 @@ bool lost_host_tolerates_produce(int16_t acks, bool is_transactional)
 {
         /* No client repeats a request with acks=0, and a failed one can abort its transaction. */
         return acks != 0 && !is_transactional;
+}
+
+bool lost_host_helps(const struct client_habits *c, int64_t departed_ms, int64_t now_ms)
+{
+        bool already_knows = c->metadata_ms > departed_ms;
+        bool notices_only_by_failing = c->library != LIBRARY_RDKAFKA && c->produced_ms > 0;
+        /* Otherwise sarama finds all connections closed when it needs metadata, and discards the survivors.
+         */
+        bool is_busy = now_ms - c->produced_ms < BUSY_MS;
+
+        if (c->library == LIBRARY_OTHER || c->is_spared || already_knows)
+                return false;
+        /* A producer that keeps to one partition has not used the lost host, but might now ask it. */
+        return !notices_only_by_failing || (is_busy && c->spreads);
 }
 
 bool lost_host_begins_round(int probe_result, int64_t previous_ms, int64_t now_ms)

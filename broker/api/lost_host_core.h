@@ -7,11 +7,21 @@
 
 enum client_library { LIBRARY_OTHER, LIBRARY_RDKAFKA, LIBRARY_FRANZ_GO, LIBRARY_SARAMA };
 
-/* @software: the name in ApiVersions (KIP-511). */
-enum client_library lost_host_library_of(struct wire_str software);
+/* How a client has used a connection. Starts zeroed. */
+struct client_habits {
+        enum client_library library;
+        bool is_spared;                   /* it has carried a request that is not tolerated */
+        bool spreads;                     /* it has written to several partitions of one topic */
+        int64_t metadata_ms, produced_ms; /* of its latest such requests; 0: none */
+};
+
+/* Takes the fields of ApiVersions (KIP-511). */
+enum client_library lost_host_library_of(struct wire_str software, struct wire_str version);
 /* Whether a connection may still be ended after it has carried a request of @key. */
 bool lost_host_tolerates(enum client_library library, int16_t key);
 bool lost_host_tolerates_produce(int16_t acks, bool is_transactional);
+/* Whether ending the connection now helps its client, if its topic has lost a leader at @departed_ms. */
+bool lost_host_helps(const struct client_habits *c, int64_t departed_ms, int64_t now_ms);
 /* Whether a round begins. @probe_result: 0 or the -errno of a request to the departed broker. @previous_ms:
  * when the previous round began, or 0. */
 bool lost_host_begins_round(int probe_result, int64_t previous_ms, int64_t now_ms);

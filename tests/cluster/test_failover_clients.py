@@ -26,14 +26,14 @@ class Case(ClusterCase):
         a, b = self.survivor.id, self.third.id
         self.place("shared", [[a, b], [victim.id, a], [b, a]])
         self.place("apart", [[a, b]])
-        self.producer("kgo", broker=victim, partition=1)
+        self.producer(broker=victim, partition=1)
 
-    def link(self, software, broker=None):
+    def link(self, software="librdkafka 2.10.0", broker=None):
         link = self.enterContext(GroupLink(broker or self.survivor, "g"))
-        link.ask(18, 3, k.string(software, True) + k.string("1", True) + k.TAGS)
+        link.ask(18, 3, b"".join(k.string(word, True) for word in software.split()) + k.TAGS)
         return link
 
-    def producer(self, software, topic="shared", broker=None, partition=0):
+    def producer(self, topic="shared", software="librdkafka 2.10.0", broker=None, partition=0):
         link = self.link(software, broker)
         c.wait_for("a write succeeds", lambda: link.produce(topic, k.batch(), partition=partition)["error"] == 0)
         return link
@@ -51,7 +51,7 @@ class Case(ClusterCase):
 class Crash(Case):
     def test_responses_that_name_the_dead_broker_wait_for_half_a_second(self):
         self.prepare(serving_coordinator(self.cluster, "g"))
-        first, second, logged = self.link("kgo"), self.link("kgo"), len(self.survivor.log)
+        first, second, logged = self.link(), self.link(), len(self.survivor.log)
         questions = (lambda: first.metadata(["shared"])["topics"][0]["partitions"][1]["leader"], second.coordinator)
         began = time.monotonic()
         self.victim.kill()  # without a sidecar, no failover follows
@@ -65,7 +65,7 @@ class Crash(Case):
 class Failover(Case):
     def test_librdkafka_finds_the_dead_broker_listed_for_one_second(self):
         self.prepare(self.cluster[self.cluster.controller().id % 3 + 1])
-        link, logged, began = self.link("librdkafka"), len(self.survivor.log), time.monotonic()
+        link, logged, began = self.link(), len(self.survivor.log), time.monotonic()
         self.victim.kill()
         c.wait_for("the connection breaks", lambda: "fetch-failed" in self.survivor.log[logged:], interval=0.01)
         self.victim.end_session()
@@ -76,13 +76,13 @@ class Failover(Case):
 class LostHost(Case):
     def test_only_connections_that_gain_are_ended(self):
         self.prepare(self.cluster.controller())
-        last = self.producer("sarama")  # the least recently active connection is checked last
-        spared = [self.producer("apache-kafka-java"), self.producer("kgo", "apart"), self.link("kgo"),
-                  member := self.producer("kgo"), silent := self.producer("librdkafka")]
+        last = self.producer()  # the least recently active connection is checked last
+        spared = [*(self.producer(software=name) for name in ("apache-kafka-java 4.4", "librdkafka 2.8", "sarama 1")),
+                  self.producer("apart"), self.link(), member := self.producer(), silent := self.producer()]
         member.heartbeat(1, "m")
         silent.send(0, 9, k.produce_body(9, [("shared", [(0, k.batch())])], acks=0))
         silent.produce("shared", k.batch())
-        ended = [last, consumer := self.link("librdkafka"), *(self.producer("kgo") for _ in range(100))]
+        ended = [last, consumer := self.link("kgo 1"), *(self.producer() for _ in range(100))]
         consumer.fetch("shared", 0)
         began = time.monotonic()
         self.lose_host()
@@ -96,7 +96,7 @@ class LostHost(Case):
 class Pipelined(Case):
     def test_exactly_the_acknowledged_records_are_stored(self):
         self.prepare(self.cluster[3])
-        link, body = self.producer("kgo"), k.produce_body(9, [("shared", [(0, k.batch())])], acks=1)
+        link, body = self.producer(), k.produce_body(9, [("shared", [(0, k.batch())])], acks=1)
         end, deadline = link.produce("shared", k.batch())["base_offset"] + 1, time.monotonic() + 60
         self.lose_host()
         for sent in itertools.takewhile(lambda _: time.monotonic() < deadline, itertools.count()):
@@ -118,7 +118,7 @@ class Disabled(Case):
 
     def test_the_key_keeps_the_connections(self):
         self.prepare(self.cluster[3])
-        kept, ended = self.producer("kgo"), self.producer("kgo", broker=self.third, partition=2)
+        kept, ended = self.producer(), self.producer(broker=self.third, partition=2)
         self.lose_host()
         self.assertTrue(is_closed(ended.s))  # the turn of broker 1 would have been earlier
         self.assert_open(kept)
@@ -127,7 +127,7 @@ class Disabled(Case):
 class OtherDepartures(Case):
     def test_a_stop_and_a_crash_do_not_count_even_if_the_host_then_falls_silent(self):
         self.prepare(self.cluster[3])
-        link, logged = self.producer("kgo"), len(self.survivor.log)
+        link, logged = self.producer(), len(self.survivor.log)
         self.victim.kill()
         c.wait_for("the connection breaks", lambda: "fetch-failed" in self.survivor.log[logged:])
         with socket.create_server((self.victim.host, self.victim.settings["kafka"])):
