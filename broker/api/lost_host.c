@@ -13,11 +13,15 @@
 #define TURN_MS 300
 #define N_TURNS 4
 
+struct probe {
+        struct lost_host *owner;
+        struct kclient *client; /* NULL: the probe is free */
+        struct metadata_departure departure;
+};
+
 struct lost_host {
         const struct api_env *env;
-        struct kclient *probe;
-        struct metadata_departure probed;
-        int64_t round_began_ms;
+        struct probe probes[METADATA_DEPARTURES_MAX];
         pthread_mutex_t lock;
         struct metadata_departure lost; /* lock; the cause of the latest round */
 };
@@ -87,44 +91,54 @@ bool api_should_dismiss(void *session, void *userdata)
 
 static void on_probed(int r, const void *response, struct arena *arena, void *userdata)
 {
-        struct lost_host *h = userdata;
+        struct probe *p = userdata;
+        struct lost_host *h = p->owner;
         const struct api_env *env = h->env;
-        int64_t turn, now_ms = clock_mono_ms();
+        int64_t turn;
 
         (void)response;
         (void)arena;
-        if (!h->probe) /* cancelled */
+        if (!p->client) /* cancelled */
                 return;
-        kclient_free_later(TAKE_PTR(h->probe));
-        if (!lost_host_begins_round(r, h->round_began_ms, now_ms))
+        kclient_free_later(TAKE_PTR(p->client));
+        if (!lost_host_is_unreachable(r))
                 return;
-        h->round_began_ms = now_ms;
         pthread_mutex_lock(&h->lock);
-        h->lost = h->probed;
+        h->lost = p->departure;
         pthread_mutex_unlock(&h->lock);
         slog_notice("host-lost",
                     "a broker has left the cluster and is unreachable; closing client connections once, so "
                     "that the clients find the new leaders",
-                    SL_INT("broker", h->probed.broker.id), SL_ERR(r));
+                    SL_INT("broker", p->departure.broker.id), SL_ERR(r));
         turn = metadata_cache_rank(env->metadata, env->broker_id) % N_TURNS;
         env->dismiss_clients(turn * TURN_MS, env->userdata);
 }
 
-void lost_host_check(struct lost_host *h)
+/* Without memory for it, the clients depend on their timeouts. */
+static void begin_probe(struct probe *p)
 {
         const struct kclient_options options = {.client_id = API_FORWARD_CLIENT_ID, .fail_fast = true};
-        const struct metadata_broker *b = &h->probed.broker;
+        const struct metadata_broker *b = &p->departure.broker;
         struct api_versions_request req;
 
-        if (!h->env->dismiss_clients || !metadata_cache_take_departure(h->env->metadata, &h->probed))
-                return;
-        /* The sessions of a lost rack expire one after another, and the round should follow the last. */
-        kclient_free(TAKE_PTR(h->probe));
         wire_init(&api_versions_request_wire, &req);
-        /* Without memory for the probe, the clients depend on their timeouts. */
-        if (kclient_new(h->env->control_loop, b->host, (uint16_t)b->port, &options, &h->probe) == 0 &&
-            kclient_request(h->probe, wire_api_find(KEY_API_VERSIONS), 0, &req, PROBE_MS, on_probed, h) < 0)
-                h->probe = kclient_free(h->probe);
+        if (kclient_new(p->owner->env->control_loop, b->host, (uint16_t)b->port, &options, &p->client) == 0 &&
+            kclient_request(p->client, wire_api_find(KEY_API_VERSIONS), 0, &req, PROBE_MS, on_probed, p) < 0)
+                p->client = kclient_free(p->client);
+}
+
+void lost_host_check(struct lost_host *h)
+{
+        for (size_t i = 0; h->env->dismiss_clients && i < ARRAY_SIZE(h->probes); i++) {
+                struct probe *p = &h->probes[i];
+
+                if (p->client)
+                        continue;
+                if (!metadata_cache_take_departure(h->env->metadata, &p->departure))
+                        return;
+                p->owner = h;
+                begin_probe(p);
+        }
 }
 
 struct lost_host *lost_host_new(const struct api_env *env)
@@ -140,7 +154,8 @@ struct lost_host *lost_host_free(struct lost_host *h)
 {
         if (!h)
                 return NULL;
-        kclient_free(TAKE_PTR(h->probe));
+        for (size_t i = 0; i < ARRAY_SIZE(h->probes); i++)
+                kclient_free(TAKE_PTR(h->probes[i].client));
         pthread_mutex_destroy(&h->lock);
         free(h);
         return NULL;

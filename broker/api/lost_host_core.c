@@ -79,12 +79,9 @@ bool lost_host_helps(const struct client_habits *c, int64_t departed_ms, int64_t
         return !notices_only_by_failing || (is_busy && c->spreads);
 }
 
-bool lost_host_begins_round(int probe_result, int64_t previous_ms, int64_t now_ms)
+bool lost_host_is_unreachable(int probe_result)
 {
         /* A broker that responds, or a kernel that rejects the connection, informs the clients itself. */
-        bool is_unreachable = probe_result == -ETIMEDOUT || probe_result == -EHOSTUNREACH ||
-                              probe_result == -ENETUNREACH || probe_result == -EHOSTDOWN;
-        bool has_paused = previous_ms == 0 || now_ms >= previous_ms + LOST_HOST_PAUSE_MS;
-
-        return is_unreachable && has_paused;
+        return probe_result == -ETIMEDOUT || probe_result == -EHOSTUNREACH || probe_result == -ENETUNREACH ||
+               probe_result == -EHOSTDOWN;
 }

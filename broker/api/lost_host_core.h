@@ -3,8 +3,6 @@
 
 #include "wire/types.h"
 
-#define LOST_HOST_PAUSE_MS 30000 /* between two rounds, however often sessions expire */
-
 enum client_library { LIBRARY_OTHER, LIBRARY_RDKAFKA, LIBRARY_FRANZ_GO, LIBRARY_SARAMA };
 
 /* How a client has used a connection. Starts zeroed. */
@@ -22,6 +20,5 @@ bool lost_host_tolerates(enum client_library library, int16_t key);
 bool lost_host_tolerates_produce(int16_t acks, bool is_transactional);
 /* Whether ending the connection now helps its client, if its topic has lost a leader at @departed_ms. */
 bool lost_host_helps(const struct client_habits *c, int64_t departed_ms, int64_t now_ms);
-/* Whether a round begins. @probe_result: 0 or the -errno of a request to the departed broker. @previous_ms:
- * when the previous round began, or 0. */
-bool lost_host_begins_round(int probe_result, int64_t previous_ms, int64_t now_ms);
+/* @probe_result: 0 or the -errno of a request to the departed broker. */
+bool lost_host_is_unreachable(int probe_result);

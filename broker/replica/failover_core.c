@@ -16,6 +16,13 @@ bool failover_note_break(struct failover *f, int32_t id, int64_t now_ms)
         return true;
 }
 
+void failover_note_recovery(struct failover *f, int32_t id)
+{
+        /* The false alarm still suppresses further ones. */
+        if (id == f->suspect_id)
+                *f = (struct failover){.suspect_id = -1, .alarm_until_ms = f->alarm_until_ms};
+}
+
 void failover_note_replaced(struct failover *f)
 {
         f->hold_until_ms = 0;

@@ -21,6 +21,8 @@ struct failover {
 /* The connection to the live broker @id, which leads partitions, has broken. Returns whether it is the
  * suspect from now on. */
 bool failover_note_break(struct failover *f, int32_t id, int64_t now_ms);
+/* Broker @id responds again. */
+void failover_note_recovery(struct failover *f, int32_t id);
 /* The suspect leads nothing any more. */
 void failover_note_replaced(struct failover *f);
 /* Broker @id is no longer live. Returns whether its clients may be unaware of that. */

@@ -510,6 +510,8 @@ static void on_answer(const struct sent *sent, const struct fetch_response *resp
 {
         struct fetch_lane *lane = sent->lane;
 
+        if (lane->failures > 0)
+                metadata_cache_note_recovery(lane->f->owner->m->metadata, lane->f->broker_id);
         lane->failures = 0;
         if (lane->session_id == 0) {
                 lane->session_id = resp->session_id;

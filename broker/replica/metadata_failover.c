@@ -46,6 +46,7 @@ void metadata_note_departures(struct metadata_cache *m, const struct metadata_br
 {
         int64_t now_ms = clock_mono_ms();
 
+        m->n_departures = 0;
         for (int32_t i = 0, k = 0; i < m->n_brokers; i++) {
                 const struct metadata_broker *b = &m->brokers[i];
 
@@ -53,8 +54,10 @@ void metadata_note_departures(struct metadata_cache *m, const struct metadata_br
                         k++;
                 if (k < n_live && live[k].id == b->id)
                         continue;
-                if (failover_note_departure(&m->failover, b->id, b->draining, now_ms))
-                        m->departure = (struct metadata_departure){.broker = *b, .at_ms = now_ms};
+                if (failover_note_departure(&m->failover, b->id, b->draining, now_ms) &&
+                    m->n_departures < METADATA_DEPARTURES_MAX)
+                        m->departures[m->n_departures++] =
+                                (struct metadata_departure){.broker = *b, .at_ms = now_ms};
         }
 }
 
@@ -87,6 +90,13 @@ void metadata_cache_note_break(struct metadata_cache *m, int32_t id)
         b = metadata_find_broker(m, id);
         if (b && leads_any(m, id) && failover_note_break(&m->failover, id, clock_mono_ms()))
                 (void)copy_suspect_endpoints(m, b); /* without memory, it is not listed */
+        pthread_rwlock_unlock(&m->lock);
+}
+
+void metadata_cache_note_recovery(struct metadata_cache *m, int32_t id)
+{
+        pthread_rwlock_wrlock(&m->lock);
+        failover_note_recovery(&m->failover, id);
         pthread_rwlock_unlock(&m->lock);
 }
 
@@ -167,10 +177,9 @@ bool metadata_cache_take_departure(struct metadata_cache *m, struct metadata_dep
         bool exists;
 
         pthread_rwlock_wrlock(&m->lock);
-        exists = m->departure.at_ms > 0;
+        exists = m->n_departures > 0;
         if (exists)
-                *ret = m->departure;
-        m->departure.at_ms = 0;
+                *ret = m->departures[--m->n_departures];
         pthread_rwlock_unlock(&m->lock);
         return exists;
 }

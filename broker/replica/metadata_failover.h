@@ -4,6 +4,8 @@
 
 #include "replica/metadata_cache.h"
 
+#define METADATA_DEPARTURES_MAX 8 /* so that the expiry of all sessions causes no flood of probes */
+
 struct metadata_departure {
         struct metadata_broker broker;
         int64_t at_ms;
@@ -11,6 +13,8 @@ struct metadata_departure {
 
 /* A replica fetcher's connection to broker @id has broken. */
 void metadata_cache_note_break(struct metadata_cache *m, int32_t id);
+/* It responds to a fetcher again. */
+void metadata_cache_note_recovery(struct metadata_cache *m, int32_t id);
 /* Until when responses should not name the suspect. It is in the past if there is none. */
 int64_t metadata_cache_suspect_until_ms(struct metadata_cache *m);
 bool metadata_cache_is_suspect(struct metadata_cache *m, int32_t id);
@@ -22,7 +26,7 @@ bool metadata_cache_names_suspect(struct metadata_cache *m, const struct metadat
 void metadata_cache_list_suspect(struct metadata_cache *m, const char *listener, struct arena *a,
                                  struct metadata_response *res);
 
-/* Returns, once, the latest departure that neither a drain nor a crash explains. */
+/* Returns, once each, the departures in the latest update that neither a drain nor a crash explains. */
 bool metadata_cache_take_departure(struct metadata_cache *m, struct metadata_departure *ret);
 /* Whether a topic has got a new leader around the time of @d, or still needs one. @id counts if @name is
  * empty. */

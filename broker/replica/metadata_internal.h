@@ -38,7 +38,8 @@ struct metadata_cache {
         struct filling filling;
         struct failover failover;
         struct buf suspect_endpoints; /* struct cached_endpoint; the inter-broker one has no name */
-        struct metadata_departure departure;
+        struct metadata_departure departures[METADATA_DEPARTURES_MAX];
+        int32_t n_departures;
         struct metadata_broker *brokers; /* ascending by id */
         int32_t n_brokers;
         _Atomic int64_t drain_began_ms; /* read without the lock */

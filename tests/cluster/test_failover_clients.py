@@ -93,6 +93,15 @@ class LostHost(Case):
         self.assertEqual(self.survivor.metric(DISCONNECTS), len(ended))
 
 
+class SeveralDepartures(Case):
+    def test_the_expiry_of_a_live_broker_does_not_hide_a_lost_host(self):
+        self.prepare(self.cluster[3])
+        link = self.producer()
+        self.lose_host()
+        self.third.end_session()
+        self.assertTrue(is_closed(link.s))
+
+
 class Pipelined(Case):
     def test_exactly_the_acknowledged_records_are_stored(self):
         self.prepare(self.cluster[3])

@@ -75,18 +75,11 @@ static void a_client_that_already_knows_is_spared(void **state)
 static void a_host_that_reacts_is_not_lost(void **state)
 {
         (void)state;
-        assert_true(lost_host_begins_round(-ETIMEDOUT, 0, 1000));
-        assert_true(lost_host_begins_round(-EHOSTUNREACH, 0, 1000));
-        assert_false(lost_host_begins_round(0, 0, 1000));
-        assert_false(lost_host_begins_round(-ECONNREFUSED, 0, 1000));
-        assert_false(lost_host_begins_round(-ECONNRESET, 0, 1000));
-}
-
-static void rounds_are_thirty_seconds_apart(void **state)
-{
-        (void)state;
-        assert_false(lost_host_begins_round(-ETIMEDOUT, 1000, 30999));
-        assert_true(lost_host_begins_round(-ETIMEDOUT, 1000, 31000));
+        assert_true(lost_host_is_unreachable(-ETIMEDOUT));
+        assert_true(lost_host_is_unreachable(-EHOSTUNREACH));
+        assert_false(lost_host_is_unreachable(0));
+        assert_false(lost_host_is_unreachable(-ECONNREFUSED));
+        assert_false(lost_host_is_unreachable(-ECONNRESET));
 }
 
 int main(void)
@@ -98,7 +91,6 @@ int main(void)
                 cmocka_unit_test(a_go_producer_must_be_busy_on_several_partitions),
                 cmocka_unit_test(a_client_that_already_knows_is_spared),
                 cmocka_unit_test(a_host_that_reacts_is_not_lost),
-                cmocka_unit_test(rounds_are_thirty_seconds_apart),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -32,6 +32,20 @@ static void flapping_links_hold_responses_once_per_minute(void **state)
         assert_int_equal(held_ms, 1500);
 }
 
+static void a_recovered_link_ends_the_hold_and_explains_no_departure(void **state)
+{
+        struct failover f = {0};
+
+        (void)state;
+        assert_true(failover_note_break(&f, 1, 1000));
+        failover_note_recovery(&f, 2);
+        assert_int_equal(f.hold_until_ms, 1500);
+        failover_note_recovery(&f, 1);
+        assert_int_equal(f.hold_until_ms, 0);
+        assert_false(failover_note_break(&f, 1, 2000));
+        assert_true(failover_note_departure(&f, 1, false, 9000));
+}
+
 static void every_real_crash_holds_responses(void **state)
 {
         struct failover f = {0};
@@ -64,6 +78,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_hold_ends_with_the_failover_and_not_with_the_departure),
                 cmocka_unit_test(flapping_links_hold_responses_once_per_minute),
+                cmocka_unit_test(a_recovered_link_ends_the_hold_and_explains_no_departure),
                 cmocka_unit_test(every_real_crash_holds_responses),
                 cmocka_unit_test(only_its_own_drain_or_recent_break_explains_a_departure),
         };
