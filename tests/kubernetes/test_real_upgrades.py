@@ -289,6 +289,41 @@ class FromChart05(UpgradeCase):
         self.roll_by(image="localhost/stepdown:next")
 
 
+class Secrets(UpgradeCase):
+    def test_a_terminating_pod_gets_a_changed_token(self):
+        def curl(pod, *options):
+            return self.kubectl("exec", pod, "-c", "broker", "--", "curl", "-s", *options).stdout
+
+        self.put_secret("admin", {"token": "first"})
+        self.install(admin={"secretName": "admin"})
+        self.stepdown("topics", "create", "orders", "--partitions", 3, "--replication-factor", 3)
+        self.stepdown("drain", "--wait")  # the other two must wait for the drain slot
+        before = self.uids()
+        self.kubectl("delete", "pod", "stepdown-1", "stepdown-2", "--wait=false")
+        c.wait_for("both hooks wait", lambda: all(
+            "drain-waiting" in self.kubectl("logs", f"stepdown-{i}", "-c", "sidecar").stdout for i in (1, 2)), 90, 1)
+        self.put_secret("admin", {"token": "second"})
+        c.wait_for("every broker rejects the previous token", lambda: all(
+            "unauthorized" in curl(pod, "-X", "DELETE", "-H", "Authorization: Bearer first",
+                                   "http://127.0.0.1:9644/v1/brokers/99/drain") for pod in self.brokers()), 120, 2)
+        self.kubectl("delete", "pod", "stepdown-0", "--wait=false")
+        self.wait_brokers(3, replacing=before)
+        self.assert_drained()
+
+    def test_the_pods_restore_the_credentials_that_a_replacement_has_removed(self):
+        def in_use():
+            return self.plane.get("secret", "stepdown-in-use", "-n", self.namespace).get("data")
+
+        self.put_secret("users", {"broker": "one"})
+        self.put_secret("digest", {"digest": "kafka:two"})
+        self.install(sasl={"secretName": "users"}, zookeeper=self.values["zookeeper"] | {"secretName": "digest"})
+        before = in_use()
+        self.assertCountEqual(before, ["broker", "digest"])
+        self.put_secret("users", {"broker": "ignored"})
+        self.kubectl("patch", "secret", "stepdown-in-use", "-p", '{"data": null}')
+        c.wait_for("the credentials are back", lambda: in_use() == before, 120, 1)
+
+
 class Quotas(UpgradeCase):
     def test_a_pod_that_would_be_rejected_fails_the_roll_with_the_reason(self):
         self.install()

@@ -12,6 +12,10 @@
 {{- if and .Values.zookeeper.secretName (not (hasKey .Values.config "zookeeper.digest.file")) }}
 {{- $prologue = append $prologue "export STEPDOWN_ZOOKEEPER_DIGEST_FILE=/run/stepdown-sidecar/digest" }}
 {{- end }}
+{{- $tokenSecret := (.Values.admin).secretName | default "" }}
+{{- if and $tokenSecret (not (hasKey .Values.config "admin.token.file")) }}
+{{- $prologue = append $prologue "export STEPDOWN_ADMIN_TOKEN_FILE=/run/stepdown-sidecar/token" }}
+{{- end }}
 {{- if eq .Values.external.serviceType "NodePort" }}
 {{- $prologue = append $prologue "a=$STEPDOWN_ADVERTISED_LISTENERS; STEPDOWN_ADVERTISED_LISTENERS=${a%:*}:$((${a##*:} + ${POD_NAME##*-}))" }}
 {{- end -}}
@@ -43,22 +47,25 @@ spec:
     {{- end }}
     {{- $hasOwnGateSecret := and .Values.evictionGate.enabled .Values.evictionGate.secretName }}
     {{- $modes := list }}
-    {{- if or .Values.sasl.secretName .Values.zookeeper.secretName }}
+    {{- $sharesCredentials := or .Values.sasl.secretName .Values.zookeeper.secretName }}
+    {{- if or $sharesCredentials $tokenSecret }}
     {{- $modes = list "start" "watch" }}
-    {{- else if or .Values.tls.secretName (.Values.admin).secretName $hasOwnGateSecret }}
+    {{- else if or .Values.tls.secretName $hasOwnGateSecret }}
     {{- $modes = list "watch" }}
     {{- end }}
     {{- range $mode := $modes }}
     {{- $watches := eq $mode "watch" }}
     - name: {{ if $.Values.sasl.secretName }}users{{ else }}secrets{{ end }}{{ if $watches }}-watch{{ end }}
       image: {{ quote $.Values.image }}
-      command: [/bin/bash, -euc, {{ include "stepdown.script" (list $ "call-api" "check-config" "set-users" "follow-secrets") }}]
+      command: [/bin/bash, -euc, {{ include "stepdown.script" (list $ "call-api" "check-config" "set-users" "copy-token" "follow-secrets") }}]
       args: [follow-secrets, {{ $mode }}]
       {{- if $watches }}
       restartPolicy: Always
+      lifecycle: {preStop: {exec: {command: [/bin/sh, -c, ": >/run/stepdown-sidecar/terminating"]}}}
       {{- end }}
       env:
         - {name: ZOOKEEPER, value: {{ include "stepdown.zookeeperConnect" $ | quote }}}
+        - {name: TOKEN_SECRET, value: {{ quote $tokenSecret }}}
         - {name: EVENTS, value: {{ quote $.Values.events }}}
         - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
         - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
@@ -75,6 +82,9 @@ spec:
         {{- include "stepdown.brokerMounts" $ | nindent 8 }}
         - {name: api-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
         - {name: control, mountPath: /run/stepdown-sidecar}
+        {{- if $sharesCredentials }}
+        - {name: in-use, mountPath: /etc/stepdown-in-use, readOnly: true}
+        {{- end }}
         {{- if $.Values.sasl.secretName }}
         - {name: users, mountPath: /etc/stepdown-users, readOnly: true}
         {{- end }}
@@ -90,6 +100,9 @@ spec:
         - {name: STEPDOWN_SIDECAR_BROKER_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
         - name: STEPDOWN_SIDECAR_STOP_TIMEOUT
           valueFrom: {fieldRef: {fieldPath: "metadata.annotations['stepdown/stop-timeout']"}}
+        {{- if and $tokenSecret (not (hasKey .Values.sidecarConfig "admin.token.file")) }}
+        - {name: STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE, value: /run/stepdown-sidecar/token}
+        {{- end }}
         {{- if or .Values.events .Values.evictionGate.enabled }}
         - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
         {{- end }}
@@ -198,6 +211,9 @@ spec:
           - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
     {{- if .Values.evictionGate.enabled }}
     - {name: gate-certificate, secret: {secretName: {{ .Values.evictionGate.secretName | default "stepdown-gate" | quote }}}}
+    {{- end }}
+    {{- if $sharesCredentials }}
+    - {name: in-use, secret: {secretName: stepdown-in-use, optional: true}}
     {{- end }}
     {{- with .Values.sasl.secretName }}
     - {name: users, secret: {secretName: {{ quote . }}}}
