@@ -80,10 +80,11 @@ int listening_prepare(struct listening *l, const struct broker_config *c, struct
                        : zk_auth_configure(c->zookeeper_digest_file, c->zookeeper_set_acl, why);
 }
 
-static void reload(struct tls_context *tls, const char *name, bool force)
+static void reload(struct tls_context *tls, const char *name, bool is_inter_broker, bool force)
 {
+        const enum tls_reload usual = is_inter_broker ? TLS_RELOAD_IF_TRUSTED : TLS_RELOAD_IF_CHANGED;
         struct reason why = {"out of memory"};
-        int r = tls ? tls_context_reload(tls, force, &why) : 0;
+        int r = tls ? tls_context_reload(tls, force ? TLS_RELOAD_ALWAYS : usual, &why) : 0;
 
         if (r < 0)
                 slog_error("tls-reload-failed", "keeping the previous certificates", SL_STR("listener", name),
@@ -95,9 +96,9 @@ static void reload(struct tls_context *tls, const char *name, bool force)
 
 void listening_reload(struct listening *l, bool force)
 {
-        reload(login_tls_context(), "outgoing", force);
+        reload(login_tls_context(), "outgoing", true, force);
         for (size_t i = 0; i < LISTENERS_MAX; i++)
-                reload(l->items[i].tls, l->items[i].api.name, force);
+                reload(l->items[i].tls, l->items[i].api.name, !l->items[i].api.secondary, force);
 }
 
 static int on_reload_timer(struct loop *loop, void *userdata)

@@ -95,13 +95,13 @@ static int64_t earliest_expiry(gnutls_certificate_credentials_t x509)
         return earliest;
 }
 
-int tls_context_reload(struct tls_context *c, bool force, struct reason *why)
+int tls_context_reload(struct tls_context *c, enum tls_reload when, struct reason *why)
 {
         cleanup_with(credentials_unrefp) struct credentials *fresh = NULL;
         struct credentials *old;
         uint64_t stamp = stores_stamp(&c->settings);
 
-        if (!force && stamp == c->files_stamp)
+        if (when != TLS_RELOAD_ALWAYS && stamp == c->files_stamp)
                 return 0;
         c->files_stamp = stamp;
         fresh = calloc(1, sizeof(*fresh));
@@ -110,6 +110,11 @@ int tls_context_reload(struct tls_context *c, bool force, struct reason *why)
         fresh->refs = 1;
         if (load(c, fresh->x509, why) < 0)
                 return -EINVAL;
+        /* Peers that share this trust store would reject every new connection. */
+        if (when == TLS_RELOAD_IF_TRUSTED && tls_context_trusts_itself(c) &&
+            !own_certificate_is_trusted(fresh->x509))
+                return reason_set(why, "the trust store no longer accepts this broker's certificate; check "
+                                       "its CA and its dates, or send SIGHUP to use it anyway");
         c->expiry_s = earliest_expiry(fresh->x509);
         pthread_mutex_lock(&c->lock);
         old = c->current;
@@ -149,7 +154,7 @@ int tls_context_new(const struct tls_settings *s, bool server, struct tls_contex
                 c->client_auth = GNUTLS_CERT_REQUEST;
         else if (strcasecmp(auth, "none") != 0)
                 return reason_set(why, "ssl.client.auth must be required, requested or none");
-        if (read_policy(&c->priority, why) < 0 || tls_context_reload(c, true, why) < 0)
+        if (read_policy(&c->priority, why) < 0 || tls_context_reload(c, TLS_RELOAD_ALWAYS, why) < 0)
                 return -EINVAL;
         *ret = TAKE_PTR(c);
         return 0;

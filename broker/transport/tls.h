@@ -26,9 +26,15 @@ struct tls_context;
 int tls_context_new(const struct tls_settings *s, bool server, struct tls_context **ret, struct reason *why)
         must_check;
 struct tls_context *tls_context_free(struct tls_context *c); /* its sessions may live on */
-/* Loads the files again for future connections, unless !@force and they are unchanged. 1: reloaded. After an
+enum tls_reload {
+        TLS_RELOAD_ALWAYS,
+        TLS_RELOAD_IF_CHANGED,
+        TLS_RELOAD_IF_TRUSTED, /* the same, but a context that trusts itself must continue to */
+};
+
+/* Loads the files again for future connections. 1: reloaded. After an
  * error the previous certificates stay in use. */
-int tls_context_reload(struct tls_context *c, bool force, struct reason *why) must_check;
+int tls_context_reload(struct tls_context *c, enum tls_reload when, struct reason *why) must_check;
 /* Like a reload, but @c keeps its certificates. 1: the files have changed, and *ret has the new ones. */
 int tls_context_renew(struct tls_context *c, struct tls_context **ret, struct reason *why) must_check;
 /* Whether its trust store accepts its own certificate. */

@@ -143,6 +143,21 @@ class Logins(ClusterCase):
         cl.ca.issue("broker1")
 
 
+class UntrustedRenewal(ClusterCase):
+    brokers, sidecars, cluster_class = 1, False, SecureCluster
+
+    def served(self):
+        return ssl.get_server_certificate((self.cluster[1].host, self.cluster[1].settings["kafka"]), timeout=60)
+
+    def test_the_inter_broker_listener_takes_a_certificate_of_another_ca_only_on_sighup(self):
+        broker, before = self.cluster[1], self.served()
+        stranger, _ = Authority(self.cluster.dir, "other").issue("broker1")
+        c.wait_for("it rejects the files", lambda: re.search(r"SASL_SSL.*no longer accepts", broker.log))
+        self.assertEqual(self.served(), before)
+        broker.signal(signal.SIGHUP)
+        c.wait_for("it reloads", lambda: self.served() == stranger.read_text())
+
+
 class JksBroker(ClusterCase):
     brokers, sidecars, cluster_class = 1, False, SecureCluster
 
