@@ -13,3 +13,5 @@ exe = executable('api_test_forward_core', 'test_forward_core.c', dependencies: [
 test('api/forward_core', exe, suite: 'unit', protocol: 'exitcode')
 exe = executable('api_test_lost_host_core', 'test_lost_host_core.c', dependencies: [api_dep, cmocka_dep])
 test('api/lost_host_core', exe, suite: 'unit', protocol: 'exitcode')
+exe = executable('api_test_lost_host', 'test_lost_host.c', dependencies: [api_dep, cmocka_dep])
+test('api/lost_host', exe, suite: 'unit', protocol: 'exitcode')
