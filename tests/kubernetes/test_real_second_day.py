@@ -42,6 +42,9 @@ class SecondDay(ReleaseCase):
         def deploy_bad_revision():
             r = self.upgrade(check=False, extraEnv=[{"name": "STEPDOWN_LOG_DIRS", "value": "/proc/data"}])
             self.assertIn("the new pod fails to start", r.stderr)
+            # Its next upgrade would keep what the failed one has added, as the manual explains.
+            if self.run_helm("version", "--short").stdout.startswith("v3"):
+                self.run_helm("rollback", "stepdown", "--timeout=15m")
 
         self.live(lambda: self.upgrade("--install"), deploy_bad_revision)
 
