@@ -62,10 +62,11 @@ class App:
         lines = (line.split(" ", 2) for line in self.output.read_text().split("\n")[:-1])
         return [Event(kind, int(at_ms), text) for kind, at_ms, text in lines]
 
-    def wait_until_current(self):
+    def wait_until_current(self, timeout=120):
         """Until it has consumed a record that was sent after this call."""
         since_ms = now_ms()
-        c.wait_for(f"{self.client} consumes", lambda: delays(self.events(), "consumed", since_ms, now_ms()), 120, 0.5)
+        c.wait_for(f"{self.client} consumes", lambda: delays(self.events(), "consumed", since_ms, now_ms()),
+                   timeout, 0.5)
 
     def figures(self, quiet_ms, begin_ms, end_ms):
         """Of the records sent in the quiet period before @begin_ms, and of those sent from then until @end_ms."""
