@@ -5,8 +5,6 @@ import unittest
 
 from pages import FOLDERS, ROOT, pages, prose, sources
 
-BROKEN_IN_PACKAGE = ("docs/operating/crashes.md", "../../tests/bench/README.md#session-timeout")
-
 
 def resolves(base, target):
     name, _, anchor = target.partition("#")
@@ -63,7 +61,7 @@ class References(unittest.TestCase):
             return target.is_relative_to(manual) and not any(target.is_relative_to(manual / x) for x in excluded)
 
         links = find(r"\]\((?!https?:)([^)]+)\)", {n: text for n, text in pages().items() if n.startswith("docs/")})
-        self.assert_all([link for link in links if link != BROKEN_IN_PACKAGE], is_installed)
+        self.assert_all(links, is_installed)
 
     def test_the_indexes_list_every_page(self):
         manual, decisions = "docs/README.md", "docs/internals/decisions/README.md"
