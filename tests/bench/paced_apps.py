@@ -7,6 +7,7 @@ PACED_TRACE=1 in the environment, the Go clients write their own logs to standar
 
 import collections
 import functools
+import math
 import os
 import subprocess
 import time
@@ -81,9 +82,9 @@ class App:
             "unread": len(acked & set(stored) - {e.text for e in events if e.kind == "consumed"}),
             "duplicates": sum(n > 1 for n in stored.values()),
             "errors": len(errors),
-            "quiet_ms": max(delays(events, "consumed", quiet_ms, begin_ms - 2000)),
-            "ack_ms": max(delays(events, "acked", begin_ms - 2000, end_ms)),
-            "longest_ms": max(delays(events, "consumed", begin_ms - 2000, end_ms)),
+            "quiet_ms": max(delays(events, "consumed", quiet_ms, begin_ms - 2000), default=math.inf),
+            "ack_ms": max(delays(events, "acked", begin_ms - 2000, end_ms), default=math.inf),
+            "longest_ms": max(delays(events, "consumed", begin_ms - 2000, end_ms), default=math.inf),
         }, errors
 
 
