@@ -7,7 +7,6 @@ PACED_TRACE=1 in the environment, the Go clients write their own logs to standar
 
 import collections
 import functools
-import math
 import os
 import subprocess
 import time
@@ -48,6 +47,7 @@ class App:
     def __init__(self, cluster, client, topic, tuned):
         command, env = launchers()[client]
         self.cluster, self.client, self.topic = cluster, client, topic
+        self.parsed, self.parsed_bytes = [], 0
         self.output, self.log = cluster.dir / f"{topic}.events", cluster.dir / f"{topic}.log"
         with self.output.open("wb") as output, self.log.open("wb") as log:
             self.process = subprocess.Popen([*command, client, cluster.bootstrap, topic, *(["tuned"] if tuned else [])],
@@ -57,22 +57,31 @@ class App:
         self.process.kill()
         self.process.wait()
 
+    def printed(self):
+        """Parses each line once, because the polls share the machine with what they measure."""
+        with self.output.open("rb") as output:
+            output.seek(self.parsed_bytes)
+            for line in output.read().split(b"\n")[:-1]:
+                kind, at_ms, text = line.decode().split(" ", 2)
+                self.parsed.append(Event(kind, int(at_ms), text))
+                self.parsed_bytes += len(line) + 1
+        return self.parsed
+
     def events(self):
         if self.process.poll() is not None:
             raise c.ClusterError(f"{self.client} has exited: {self.log.read_text()[-2000:]}")
-        lines = (line.split(" ", 2) for line in self.output.read_text().split("\n")[:-1])
-        return [Event(kind, int(at_ms), text) for kind, at_ms, text in lines]
+        return self.printed()
 
     def wait_until_current(self, timeout=120):
         """Until it has consumed a record that was sent after this call."""
-        since_ms = now_ms()
-        c.wait_for(f"{self.client} consumes", lambda: delays(self.events(), "consumed", since_ms, now_ms()),
+        older, since_ms = len(self.events()), now_ms()
+        c.wait_for(f"{self.client} consumes", lambda: delays(self.events()[older:], "consumed", since_ms, now_ms()),
                    timeout, 0.5)
 
-    def figures(self, quiet_ms, begin_ms, end_ms):
-        """Of the records sent in the quiet period before @begin_ms, and of those sent from then until @end_ms."""
-        events = self.events()
+    def counts(self, begin_ms, end_ms):
+        """Ends the application. Returns counts of the records sent until @end_ms, and the errors since @begin_ms."""
         self.close()  # or kcat would never reach the end of all partitions
+        events = self.printed()
         stored = collections.Counter(output_of("kcat", "-b", self.cluster.bootstrap, "-t", self.topic, "-Ceq").split())
         acked = {e.text for e in events if e.kind == "acked" and sent_ms(e) < end_ms}
         errors = [e.text for e in events if e.kind == "error" and e.at_ms >= begin_ms]
@@ -82,9 +91,16 @@ class App:
             "unread": len(acked & set(stored) - {e.text for e in events if e.kind == "consumed"}),
             "duplicates": sum(n > 1 for n in stored.values()),
             "errors": len(errors),
-            "quiet_ms": max(delays(events, "consumed", quiet_ms, begin_ms - 2000), default=math.inf),
-            "ack_ms": max(delays(events, "acked", begin_ms - 2000, end_ms), default=math.inf),
-            "longest_ms": max(delays(events, "consumed", begin_ms - 2000, end_ms), default=math.inf),
+        }, errors
+
+    def figures(self, quiet_ms, begin_ms, end_ms):
+        """Adds the longest delays in the quiet period before @begin_ms, and from then until @end_ms."""
+        events = self.events()
+        counts, errors = self.counts(begin_ms, end_ms)
+        return counts | {
+            "quiet_ms": max(delays(events, "consumed", quiet_ms, begin_ms - 2000)),
+            "ack_ms": max(delays(events, "acked", begin_ms - 2000, end_ms)),
+            "longest_ms": max(delays(events, "consumed", begin_ms - 2000, end_ms)),
         }, errors
 
 
