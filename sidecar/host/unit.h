@@ -7,8 +7,8 @@
 
 #include <jansson.h>
 
-#include "base/privilege.h"
 #include "base/reason.h"
+#include "host/privilege.h"
 
 /* Blocks for at most five seconds per request. The member "Files" lists the unit file and its drop-ins, in
  * systemd's order, as {"path", "text"}; unreadable ones are left out.

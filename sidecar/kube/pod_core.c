@@ -4,10 +4,10 @@
 #include <regex.h>
 #include <string.h>
 
-#include "base/timestamp.h"
 #include "base/json_get.h"
 #include "base/parse.h"
 #include "base/text.h"
+#include "io/timestamp.h"
 
 #define GRACE_MAX_S 86400
 

@@ -10,7 +10,7 @@
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 
-#include "base/privilege.h"
+#include "host/privilege.h"
 
 #define NOBODY 65534
 

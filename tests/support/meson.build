@@ -2,7 +2,7 @@
 loadgen_link = custom_target('loadgen-link', input: loadgen, output: 'loadgen',
     command: ['ln', '-srfT', '@INPUT@', '@OUTPUT@'], build_by_default: true)
 
-executable('drop_privilege', 'drop_privilege.c', dependencies: base_dep)
+executable('drop_privilege', 'drop_privilege.c', dependencies: sidecar_dep)
 executable('map_principals', 'map_principals.c', dependencies: principal_dep)
 executable('trapped_client', 'trapped_client.c', dependencies: [base_dep, rdkafka_dep, threads_dep])
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
-#include "base/privilege.h"
+#include "host/privilege.h"
 
 static const char *const needed[] = {"SERVICE_RESULT=*",
                                      "EXIT_CODE=*",

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/detach.h"
+#include "host/detach.h"
 
 bool terminal_is_live(int fd)
 {

@@ -1,8 +1,8 @@
 /* With whose rights root may use a file, given who can change it. Pure. */
 #pragma once
 
-#include "base/path_writers.h"
-#include "base/privilege.h"
+#include "host/path_writers.h"
+#include "host/privilege.h"
 
 enum trust {
         TRUST_ROOT, /* only root and its administrators can change it */

@@ -2,8 +2,8 @@
  * Call it while the process has one thread. */
 #pragma once
 
-#include "base/privilege.h"
 #include "base/reason.h"
+#include "host/privilege.h"
 
 /* @fn fills the @size bytes of @result, which come back as untrusted bytes: the caller must terminate and
  * validate every member. A caller that is not root keeps its user. */

@@ -4,12 +4,12 @@
 #include <inttypes.h>
 
 #include "base/clock.h"
-#include "base/privilege.h"
 #include "cli/common/json_out.h"
 #include "cli/common/verbs.h"
 #include "cli/groups/group_client.h"
 #include "cli/records/records_core.h"
 #include "cli/records/topic_link.h"
+#include "host/privilege.h"
 #include "wire/error.h"
 #include "wire/init_producer_id.h"
 #include "wire/produce.h"

@@ -3,8 +3,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/timestamp.h"
 #include "base/process.h"
+#include "io/timestamp.h"
 
 #define GROUP          "client.authentication.k8s.io"
 #define OUTPUT_BYTES   (1 << 20)

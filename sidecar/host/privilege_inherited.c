@@ -1,4 +1,4 @@
-#include "base/privilege_inherited.h"
+#include "host/privilege_inherited.h"
 
 #include <errno.h>
 #include <linux/capability.h>

@@ -1,4 +1,4 @@
-#include "base/timestamp.h"
+#include "io/timestamp.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "base/detach.h"
+#include "host/detach.h"
 
 #include <assert.h>
 #include <errno.h>

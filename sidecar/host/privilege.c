@@ -1,4 +1,4 @@
-#include "base/privilege.h"
+#include "host/privilege.h"
 
 #include <errno.h>
 #include <fnmatch.h>
@@ -9,8 +9,8 @@
 #include <string.h>
 #include <sys/prctl.h>
 
-#include "base/detach.h"
-#include "base/privilege_inherited.h"
+#include "host/detach.h"
+#include "host/privilege_inherited.h"
 
 #define VARIABLES_MAX 256
 

@@ -1,4 +1,4 @@
-#include "base/path_writers.h"
+#include "host/path_writers.h"
 
 #include <endian.h>
 #include <errno.h>
