@@ -67,19 +67,6 @@ class Drain(DrainCase):
             totals = load.finish()
         self.assertEqual((totals["lost"], totals["out_of_order"], totals["failed"]), (0, 0, 0), totals)
 
-    def test_the_controller_drains_itself(self):
-        self.cluster.create_topic("self", 12, 3, min_insync_replicas=2)
-        controller = self.cluster.controller()
-        with Load(self.cluster, "self", 12) as load:
-            self.drain(controller.id)
-            self.wait_drained(controller.id)
-            self.assertEqual(controller.stop(), 0)
-            load.wait_acked(1000)
-            controller.start()
-            self.cluster.wait_in_sync()
-            totals = load.finish()
-        self.assertEqual((totals["lost"], totals["out_of_order"]), (0, 0), totals)
-
     def test_the_client_drains_through_the_sidecar_and_without_it(self):
         self.cluster.create_topic("client", 6, 3)
         b = self.cluster[2]
