@@ -1,8 +1,11 @@
 """What three systemd hosts live through in a long run. Host 1 is left alone, so that its growth can be measured."""
 
+import http.client
 import json
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor, as_completed
+from contextlib import closing
 
 import cluster as c
 from host_cluster import HostsCluster
@@ -28,12 +31,18 @@ class StepdownSite(HostsCluster):
     def protect(self, i):
         self.exec(i, "systemctl", "enable", *self.measured.values())
 
-    def shared_state(self):
+    def own_figures(self):
         def count(path):
             return 1 + sum(count(f"{path}/{name}") for name in zk.children(path or "/"))
 
         with ZooKeeperClient(self.zookeeper) as zk:
-            return {"znodes": count("")}
+            return {"znodes": count(""), "broker heap_kb": self.heap_kb()}
+
+    def heap_kb(self):
+        with closing(http.client.HTTPConnection(self.address(STEADY), 9644, timeout=PATIENCE_S)) as connection:
+            connection.request("GET", "/metrics")
+            metrics = connection.getresponse().read().decode()
+        return int(re.search(r'^stepdown_heap_bytes{state="used"} (\d+)$', metrics, re.MULTILINE)[1]) // 1024
 
 
 class KafkaSite(KafkaHosts):
@@ -44,7 +53,7 @@ class KafkaSite(KafkaHosts):
         self.exec(i, "systemctl", "add-wants", "multi-user.target", self.unit)
         self.add_sidecar(i)
 
-    def shared_state(self):
+    def own_figures(self):
         sizes = self.hosts("net", "kcat", "-b", self.bootstrap, "-C", "-t", "__stepdown", "-e", "-q", "-f", "%S\n",
                            timeout=PATIENCE_S).stdout.split()
         return {"slot_records": len(sizes), "slot_kb": sum(map(int, sizes)) / 1024}
