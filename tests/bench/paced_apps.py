@@ -7,6 +7,7 @@ PACED_TRACE=1 in the environment, the Go clients write their own logs to standar
 
 import collections
 import functools
+import itertools
 import os
 import subprocess
 import time
@@ -71,6 +72,11 @@ class App:
         if self.process.poll() is not None:
             raise c.ClusterError(f"{self.client} has exited: {self.log.read_text()[-2000:]}")
         return self.printed()
+
+    def is_current(self):
+        """Whether its latest 100 records, which cover several partitions, were all sent in the last 4 seconds."""
+        latest = list(itertools.islice((e for e in reversed(self.events()) if e.kind == "consumed"), 100))
+        return bool(latest) and min(map(sent_ms, latest)) > now_ms() - 4000
 
     def wait_until_current(self, timeout=120):
         """Until it has consumed a record that was sent after this call."""
