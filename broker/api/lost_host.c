@@ -7,6 +7,7 @@
 #include "wire/api_versions.h"
 #include "wire/fetch.h"
 #include "wire/produce.h"
+#include "wire/str_copy.h"
 
 #define PROBE_MS 1000
 /* The survivors take turns, so that a client keeps a connection over which it can request metadata. */
@@ -28,11 +29,7 @@ struct lost_host {
 
 static void note_topic(struct client_use *use, struct wire_str name, const struct uuid *id)
 {
-        size_t n = name.len > 0 ? MIN((size_t)name.len, sizeof(use->topic) - 1) : 0;
-
-        if (n > 0)
-                memcpy(use->topic, name.data, n);
-        use->topic[n] = '\0';
+        wire_str_copy(use->topic, sizeof(use->topic), name);
         use->topic_id = *id;
 }
 

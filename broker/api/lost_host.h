@@ -1,7 +1,7 @@
 /* Makes clients request metadata after the controller has replaced a lost host.
  *
  * Such a host closes no connection, so its clients would wait for their own timeouts. When a broker departs
- * without a drain or a crash, each survivor sends it one request. If it is unreachable, the survivor ends the
+ * without a drain or a crash, each follower sends it one request. If it is unreachable, the follower ends the
  * connections of the clients that will react, once. The probe decides nothing about leadership. */
 #pragma once
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "wire/codec.h"
+#include "wire/str_copy.h"
 
 #define BUSY_MS 500
 
@@ -11,11 +12,10 @@
 static bool is_recent_rdkafka(struct wire_str version)
 {
         static const char marker[] = "rdkafka-";
-        char text[64] = "";
+        char text[64];
         const char *own;
 
-        if (version.len > 0)
-                memcpy(text, version.data, MIN((size_t)version.len, sizeof(text) - 1));
+        wire_str_copy(text, sizeof(text), version);
         own = strstr(text, marker);
         own = own ? own + strlen(marker) : text;
         return own[0] <= '9' && strverscmp(own, "2.10") >= 0;

@@ -28,12 +28,15 @@ void failover_note_replaced(struct failover *f)
         f->hold_until_ms = 0;
 }
 
-bool failover_note_departure(struct failover *f, int32_t id, bool was_draining, int64_t now_ms)
+void failover_note_departure(struct failover *f, int32_t id)
 {
-        bool has_crashed = id == f->suspect_id && now_ms < f->alarm_until_ms;
-
-        if (has_crashed)
+        if (id == f->suspect_id)
                 f->alarm_until_ms = 0;
-        /* A drain has sent its clients away, and a crash has broken their connections too. */
-        return !was_draining && !has_crashed;
+}
+
+bool failover_is_unnoticed(bool was_draining, bool is_awaited)
+{
+        /* A drain has sent its clients away. A crash breaks every connection, so only one that is still
+         * intact rules a crash out. */
+        return !was_draining && is_awaited;
 }

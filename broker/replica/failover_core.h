@@ -25,5 +25,8 @@ bool failover_note_break(struct failover *f, int32_t id, int64_t now_ms);
 void failover_note_recovery(struct failover *f, int32_t id);
 /* The suspect leads nothing any more. */
 void failover_note_replaced(struct failover *f);
-/* Broker @id is no longer live. Returns whether its clients may be unaware of that. */
-bool failover_note_departure(struct failover *f, int32_t id, bool was_draining, int64_t now_ms);
+/* Broker @id is no longer live. */
+void failover_note_departure(struct failover *f, int32_t id);
+/* Whether the clients of a departed broker may be unaware of that. @is_awaited: this broker's own connection
+ * to it is intact, and has a Fetch request outstanding. */
+bool failover_is_unnoticed(bool was_draining, bool is_awaited);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "wire/str_copy.h"
 #include "wire/update_metadata.h"
 
 #define LEADER_DELETED (-2)
@@ -98,6 +99,7 @@ struct metadata_cache *metadata_cache_free(struct metadata_cache *m)
         free(m->listener);
         buf_done(&m->endpoints);
         buf_done(&m->suspect_endpoints);
+        buf_done(&m->awaited);
         free(m->cluster_id);
         pthread_rwlock_destroy(&m->lock);
         free(m);
@@ -143,22 +145,13 @@ void metadata_cache_set_cluster_id(struct metadata_cache *m, const char *cluster
 
 /* --- applying --- */
 
-static void copy_text(char *to, size_t size, struct wire_str s)
-{
-        size_t n = s.len > 0 ? MIN((size_t)s.len, size - 1) : 0;
-
-        if (n > 0)
-                memcpy(to, s.data, n);
-        to[n] = '\0';
-}
-
 static void set_endpoint(const struct metadata_cache *m, const struct update_metadata_request_live_broker *b,
                          int16_t version, struct metadata_broker *ret)
 {
         const struct update_metadata_request_endpoint *e = NULL;
 
         if (version == 0) {
-                copy_text(ret->host, sizeof(ret->host), b->v0_host);
+                wire_str_copy(ret->host, sizeof(ret->host), b->v0_host);
                 ret->port = b->v0_port;
                 return;
         }
@@ -167,7 +160,7 @@ static void set_endpoint(const struct metadata_cache *m, const struct update_met
                         e = &b->endpoints.items[i];
         }
         if (e) {
-                copy_text(ret->host, sizeof(ret->host), e->host);
+                wire_str_copy(ret->host, sizeof(ret->host), e->host);
                 ret->port = e->port;
                 ret->several_listeners = b->endpoints.n > 1;
         }
@@ -191,8 +184,8 @@ static int apply_endpoints(struct metadata_cache *m, const struct update_metadat
                 for (int32_t k = 0; r == 0 && k < b->endpoints.n; k++) {
                         struct cached_endpoint e = {.broker_id = b->id, .port = b->endpoints.items[k].port};
 
-                        copy_text(e.listener, sizeof(e.listener), b->endpoints.items[k].listener);
-                        copy_text(e.host, sizeof(e.host), b->endpoints.items[k].host);
+                        wire_str_copy(e.listener, sizeof(e.listener), b->endpoints.items[k].listener);
+                        wire_str_copy(e.host, sizeof(e.host), b->endpoints.items[k].host);
                         r = buf_append(&m->endpoints, &e, sizeof(e));
                 }
         }
@@ -218,7 +211,7 @@ static int apply_brokers(struct metadata_cache *m, const struct update_metadata_
                 if (b->drained)
                         brokers[i].drained_ms =
                                 before && before->drained_ms > 0 ? before->drained_ms : clock_mono_ms();
-                copy_text(brokers[i].rack, sizeof(brokers[i].rack), b->rack);
+                wire_str_copy(brokers[i].rack, sizeof(brokers[i].rack), b->rack);
                 set_endpoint(m, b, version, &brokers[i]);
         }
         qsort(brokers, (size_t)n, sizeof(*brokers), compare_brokers);
@@ -670,7 +663,7 @@ bool metadata_cache_topic_name(struct metadata_cache *m, const struct uuid *id, 
         pthread_rwlock_rdlock(&m->lock);
         t = map_get(m->topic_ids, id, sizeof(*id));
         if (t)
-                copy_text(ret, TOPIC_NAME_SIZE, (struct wire_str){.data = t->name, .len = t->name_len});
+                wire_str_copy(ret, TOPIC_NAME_SIZE, (struct wire_str){.data = t->name, .len = t->name_len});
         pthread_rwlock_unlock(&m->lock);
         return t;
 }

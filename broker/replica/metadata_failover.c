@@ -1,5 +1,6 @@
 #include "replica/metadata_failover.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -42,6 +43,38 @@ void metadata_note_leader(struct cached_topic *t, int32_t from, int32_t to)
                 t->leader_changed_ms = clock_mono_ms();
 }
 
+static int32_t *find_awaited(const struct metadata_cache *m, int32_t id)
+{
+        int32_t *ids = (int32_t *)m->awaited.data;
+
+        for (size_t i = 0; i < m->awaited.len / sizeof(*ids); i++)
+                if (ids[i] == id)
+                        return &ids[i];
+        return NULL;
+}
+
+int metadata_cache_begin_awaiting(struct metadata_cache *m, int32_t id)
+{
+        int r;
+
+        pthread_rwlock_wrlock(&m->lock);
+        r = buf_append(&m->awaited, &id, sizeof(id));
+        pthread_rwlock_unlock(&m->lock);
+        return r;
+}
+
+void metadata_cache_end_awaiting(struct metadata_cache *m, int32_t id)
+{
+        int32_t *entry;
+
+        pthread_rwlock_wrlock(&m->lock);
+        entry = find_awaited(m, id);
+        assert(entry);
+        m->awaited.len -= sizeof(id);
+        memmove(entry, m->awaited.data + m->awaited.len, sizeof(id));
+        pthread_rwlock_unlock(&m->lock);
+}
+
 void metadata_note_departures(struct metadata_cache *m, const struct metadata_broker *live, int32_t n_live)
 {
         int64_t now_ms = clock_mono_ms();
@@ -54,7 +87,8 @@ void metadata_note_departures(struct metadata_cache *m, const struct metadata_br
                         k++;
                 if (k < n_live && live[k].id == b->id)
                         continue;
-                if (failover_note_departure(&m->failover, b->id, b->draining, now_ms) &&
+                failover_note_departure(&m->failover, b->id);
+                if (failover_is_unnoticed(b->draining, find_awaited(m, b->id)) &&
                     m->n_departures < METADATA_DEPARTURES_MAX)
                         m->departures[m->n_departures++] =
                                 (struct metadata_departure){.broker = *b, .at_ms = now_ms};

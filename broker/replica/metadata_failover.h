@@ -15,6 +15,10 @@ struct metadata_departure {
 void metadata_cache_note_break(struct metadata_cache *m, int32_t id);
 /* It responds to a fetcher again. */
 void metadata_cache_note_recovery(struct metadata_cache *m, int32_t id);
+/* A fetcher's working connection to broker @id has a request outstanding. If this returns 0, and not -ENOMEM,
+ * metadata_cache_end_awaiting() must follow when the connection fails or falls idle. */
+int metadata_cache_begin_awaiting(struct metadata_cache *m, int32_t id) must_check;
+void metadata_cache_end_awaiting(struct metadata_cache *m, int32_t id);
 /* Until when responses should not name the suspect. It is in the past if there is none. */
 int64_t metadata_cache_suspect_until_ms(struct metadata_cache *m);
 bool metadata_cache_is_suspect(struct metadata_cache *m, int32_t id);
@@ -26,7 +30,7 @@ bool metadata_cache_names_suspect(struct metadata_cache *m, const struct metadat
 void metadata_cache_list_suspect(struct metadata_cache *m, const char *listener, struct arena *a,
                                  struct metadata_response *res);
 
-/* Returns, once each, the departures in the latest update that neither a drain nor a crash explains. */
+/* Returns, once each, the departures in the latest update of which clients may be unaware. */
 bool metadata_cache_take_departure(struct metadata_cache *m, struct metadata_departure *ret);
 /* Whether a topic has got a new leader around the time of @d, or still needs one. @id counts if @name is
  * empty. */

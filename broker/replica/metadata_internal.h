@@ -38,6 +38,7 @@ struct metadata_cache {
         struct filling filling;
         struct failover failover;
         struct buf suspect_endpoints; /* struct cached_endpoint; the inter-broker one has no name */
+        struct buf awaited; /* int32_t: a broker ID for each connection that awaits a Fetch response */
         struct metadata_departure departures[METADATA_DEPARTURES_MAX];
         int32_t n_departures;
         struct metadata_broker *brokers; /* ascending by id */

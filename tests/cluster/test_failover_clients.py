@@ -19,12 +19,15 @@ class Case(ClusterCase):
     sidecars = False
     config = {**PATIENT, "offsets.topic.num.partitions": 1, "num.network.threads": 1}
 
-    def prepare(self, victim):
+    def prepare(self, victim, third_follows=True):
         """The survivor leads partition 0 of both topics, and the victim partition 1 of `shared`."""
         self.victim = victim
         self.survivor, self.third = (b for b in self.cluster.brokers if b is not victim)
         a, b = self.survivor.id, self.third.id
         self.place("shared", [[a, b], [victim.id, a], [b, a]])
+        if third_follows:
+            self.place("followed", [[victim.id, b]])
+            self.producer("followed", broker=victim)
         self.place("apart", [[a, b]])
         self.producer(broker=victim, partition=1)
 
@@ -47,15 +50,30 @@ class Case(ClusterCase):
     def assert_open(self, link):
         self.assertEqual(link.ask(18, 0, b"").i16(), 0)
 
+    def assert_stays_open(self, link):
+        """For longer than a probe and a turn take."""
+        link.s.settimeout(3)
+        self.assertFalse(is_closed(link.s))
+
+    def crash(self, broker):
+        logged = len(self.survivor.log)
+        broker.kill()
+        c.wait_for("the connection breaks", lambda: "fetch-failed" in self.survivor.log[logged:], interval=0.01)
+
+    def crash_and_fall_silent(self):
+        self.crash(self.victim)
+        silent = self.enterContext(socket.create_server((self.victim.host, self.victim.settings["kafka"])))
+        self.victim.end_session()
+        return silent
+
 
 class Crash(Case):
     def test_responses_that_name_the_dead_broker_wait_for_half_a_second(self):
         self.prepare(serving_coordinator(self.cluster, "g"))
-        first, second, logged = self.link(), self.link(), len(self.survivor.log)
+        first, second = self.link(), self.link()
         questions = (lambda: first.metadata(["shared"])["topics"][0]["partitions"][1]["leader"], second.coordinator)
         began = time.monotonic()
-        self.victim.kill()  # without a sidecar, no failover follows
-        c.wait_for("the connection breaks", lambda: "fetch-failed" in self.survivor.log[logged:], interval=0.01)
+        self.crash(self.victim)  # without a sidecar, no failover follows
         with concurrent.futures.ThreadPoolExecutor() as pool:
             for named, at in pool.map(lambda ask: (ask(), time.monotonic()), questions):
                 self.assertEqual(named, self.victim.id)
@@ -65,9 +83,8 @@ class Crash(Case):
 class Failover(Case):
     def test_librdkafka_finds_the_dead_broker_listed_for_one_second(self):
         self.prepare(self.cluster[self.cluster.controller().id % 3 + 1])
-        link, logged, began = self.link(), len(self.survivor.log), time.monotonic()
-        self.victim.kill()
-        c.wait_for("the connection breaks", lambda: "fetch-failed" in self.survivor.log[logged:], interval=0.01)
+        link, began = self.link(), time.monotonic()
+        self.crash(self.victim)
         self.victim.end_session()
         c.wait_for("it is omitted", lambda: self.victim.id not in link.metadata(["shared"])["brokers"], interval=0.02)
         self.assertGreater(time.monotonic() - began, 0.99)
@@ -136,21 +153,32 @@ class Disabled(Case):
 class OtherDepartures(Case):
     def test_a_stop_and_a_crash_do_not_count_even_if_the_host_then_falls_silent(self):
         self.prepare(self.cluster[3])
-        link, logged = self.producer(), len(self.survivor.log)
-        self.victim.kill()
-        c.wait_for("the connection breaks", lambda: "fetch-failed" in self.survivor.log[logged:])
-        with socket.create_server((self.victim.host, self.victim.settings["kafka"])):
-            self.victim.end_session()
+        link = self.producer()
+        with self.crash_and_fall_silent():
             self.assert_stays_open(link)
         self.start_stopped()
         self.elect_preferred()
         self.victim.stop()
         self.assert_stays_open(link)
 
-    def assert_stays_open(self, link):
-        """For longer than a probe and a turn take."""
-        link.s.settimeout(3)
-        self.assertFalse(is_closed(link.s))
+
+class CrashOfAStranger(Case):
+    def test_a_broker_that_followed_nothing_cannot_rule_out_a_crash(self):
+        self.prepare(self.cluster[3], third_follows=False)
+        link = self.producer(broker=self.third, partition=2)
+        self.crash_and_fall_silent()
+        self.assert_stays_open(link)
+
+
+class SecondCrash(Case):
+    def test_a_crash_counts_as_one_while_an_earlier_alarm_suppresses_holds(self):
+        self.prepare(self.cluster[self.cluster.controller().id % 3 + 1])
+        if self.third is self.cluster.controller():
+            self.survivor, self.third = self.third, self.survivor
+        link = self.producer(partition=0 if self.survivor.id < self.third.id else 2)
+        self.crash(self.third)
+        self.crash_and_fall_silent()
+        self.assert_stays_open(link)
 
 
 if __name__ == "__main__":

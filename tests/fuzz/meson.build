@@ -9,6 +9,7 @@ fuzz_targets = {
     'backup': cli_dep,
     'cli_file': cli_dep,
     'cli_records': cli_dep,
+    'client_library': api_dep,
     'client_settings': client_dep,
     'config': [broker_dep, sidecar_dep],
     'drain_body': admin_dep,

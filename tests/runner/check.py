@@ -174,7 +174,7 @@ def shard_number(text):
 def make_parser():
     p = argparse.ArgumentParser(prog="./check", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     p.add_argument("names", nargs="*", metavar="STAGE", help="a stage from --list, STAGE/JOB, quick, ci or changed")
-    p.add_argument("--all", action="store_true", help="run everything, with random seeds; takes about three hours")
+    p.add_argument("--all", action="store_true", help="run everything, with random seeds; --dry-run shows how long")
     p.add_argument("--shard", type=shard_number, metavar="I/N", help="run only the I-th of N parts")
     p.add_argument("--failed", action="store_true", help="repeat what failed in the last run")
     p.add_argument("--extend", action="store_true", help="skip the jobs of the last run, and count its results")

@@ -12,7 +12,7 @@ static void a_hold_ends_with_the_failover_and_not_with_the_departure(void **stat
 
         (void)state;
         failover_note_break(&f, 1, 1000);
-        (void)failover_note_departure(&f, 1, false, 1100);
+        failover_note_departure(&f, 1);
         failover_note_break(&f, 2, 1200);
         assert_int_equal(f.hold_until_ms, 1500);
         failover_note_replaced(&f);
@@ -32,7 +32,7 @@ static void flapping_links_hold_responses_once_per_minute(void **state)
         assert_int_equal(held_ms, 1500);
 }
 
-static void a_recovered_link_ends_the_hold_and_explains_no_departure(void **state)
+static void a_recovered_link_ends_the_hold(void **state)
 {
         struct failover f = {0};
 
@@ -43,7 +43,6 @@ static void a_recovered_link_ends_the_hold_and_explains_no_departure(void **stat
         failover_note_recovery(&f, 1);
         assert_int_equal(f.hold_until_ms, 0);
         assert_false(failover_note_break(&f, 1, 2000));
-        assert_true(failover_note_departure(&f, 1, false, 9000));
 }
 
 static void every_real_crash_holds_responses(void **state)
@@ -54,23 +53,16 @@ static void every_real_crash_holds_responses(void **state)
         for (int64_t now_ms = 1000; now_ms < 5000; now_ms += 1000) {
                 failover_note_break(&f, 1, now_ms);
                 assert_int_equal(f.hold_until_ms, now_ms + 500);
-                assert_false(failover_note_departure(&f, 1, false, now_ms + 100));
+                failover_note_departure(&f, 1);
         }
 }
 
-static void only_its_own_drain_or_recent_break_explains_a_departure(void **state)
+static void only_an_intact_connection_shows_that_clients_are_unaware(void **state)
 {
-        struct failover f = {0};
-
         (void)state;
-        assert_true(failover_note_departure(&f, 0, false, 1000));
-        assert_false(failover_note_departure(&f, 0, true, 1000));
-        failover_note_break(&f, 1, 1000);
-        assert_true(failover_note_departure(&f, 2, false, 2000));
-        assert_false(failover_note_departure(&f, 1, false, 19000));
-        assert_true(failover_note_departure(&f, 1, false, 30000));
-        failover_note_break(&f, 1, 40000);
-        assert_true(failover_note_departure(&f, 1, false, 100000));
+        assert_true(failover_is_unnoticed(false, true));
+        assert_false(failover_is_unnoticed(false, false));
+        assert_false(failover_is_unnoticed(true, true));
 }
 
 int main(void)
@@ -78,9 +70,9 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_hold_ends_with_the_failover_and_not_with_the_departure),
                 cmocka_unit_test(flapping_links_hold_responses_once_per_minute),
-                cmocka_unit_test(a_recovered_link_ends_the_hold_and_explains_no_departure),
+                cmocka_unit_test(a_recovered_link_ends_the_hold),
                 cmocka_unit_test(every_real_crash_holds_responses),
-                cmocka_unit_test(only_its_own_drain_or_recent_break_explains_a_departure),
+                cmocka_unit_test(only_an_intact_connection_shows_that_clients_are_unaware),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,18 @@
+/* Any bytes as the library's name and version in ApiVersions, with a space between them. */
+#include "fuzz.h"
+
+#include "api/lost_host_core.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+        const char *text = (const char *)data, *space = size > 0 ? memchr(text, ' ', size) : NULL;
+        struct wire_str name = {text, (int32_t)size}, version = WIRE_NULL_STR;
+
+        if (space) {
+                name.len = (int32_t)(space - text);
+                version = (struct wire_str){space + 1, (int32_t)size - name.len - 1};
+        }
+        /* An unknown version of librdkafka may be one that reorders records. */
+        FUZZ_CHECK(lost_host_library_of(name, version) != LIBRARY_RDKAFKA || version.len > 0);
+        return 0;
+}
