@@ -222,7 +222,6 @@ static void authorize_and_handle(struct api_request *r)
         r->arena.limit_bytes = max_bytes_of(r->api, r->handler);
         r->denied = (struct wire_split){.api = r->desc, .version = r->header.api_version};
         arena_init(&r->denied.arena, r->api->request_max_bytes);
-        lost_host_note_request(r);
         if (!r->handler->guard(r))
                 return;
         charge_memory(r, &r->arena);
@@ -416,8 +415,7 @@ int api_new(const struct api_env *env, struct api **ret)
         a->labels = calloc(api_n_handlers, sizeof(*a->labels));
         a->drain_wait = drain_wait_new(env->control_loop, env->metadata, WAIT_FOR_DRAIN);
         a->failover_wait = drain_wait_new(env->control_loop, env->metadata, WAIT_FOR_FAILOVER);
-        a->lost_host = lost_host_new(&a->env);
-        if (!a->latency || !a->labels || !a->drain_wait || !a->failover_wait || !a->lost_host ||
+        if (!a->latency || !a->labels || !a->drain_wait || !a->failover_wait ||
             auto_create_init(&a->auto_create) < 0 ||
             relay_new(env->control_loop, env->metadata, &a->relay) < 0)
                 return -ENOMEM;
@@ -443,7 +441,6 @@ struct api *api_free(struct api *a)
         relay_free(a->relay);
         drain_wait_free(a->drain_wait);
         drain_wait_free(a->failover_wait);
-        lost_host_free(a->lost_host);
         for (size_t i = 0; a->latency && a->labels && i < api_n_handlers; i++)
                 if (a->latency[i].name)
                         metrics_unregister(&a->latency[i]);

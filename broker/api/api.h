@@ -59,8 +59,6 @@ struct api_env {
         /* Ask the active controller, wherever it is, to create these topics; nobody waits for the answer (the
          * client asks for the metadata again). @req is valid during the call. [any thread] */
         void (*auto_create)(const struct create_topics_request *req, void *userdata);
-        /* As net_server_dismiss(), on the control loop. NULL turns lost_host.h off. */
-        void (*dismiss_clients)(int64_t delay_ms, void *userdata);
         /* A client needs a coordinator's topic. [any thread] */
         void (*want_topic)(enum internal_topic topic, void *userdata);
         /* Have the configuration of these topics ready, then call @fn on the control loop, at once or later
@@ -116,6 +114,5 @@ bool api_has_unread_writes(struct api *a);
 
 /* on_request of the net servers (struct net_ops). @userdata: struct api. */
 void api_on_request(struct net_request *r, void *userdata);
-void api_free_session(void *session);                   /* their free_session */
-bool api_ends_mute(void *session, void *userdata);      /* their ends_mute */
-bool api_should_dismiss(void *session, void *userdata); /* their should_dismiss */
+void api_free_session(void *session);              /* their free_session */
+bool api_ends_mute(void *session, void *userdata); /* their ends_mute */

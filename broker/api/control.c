@@ -6,7 +6,6 @@
 
 #include <errno.h>
 
-#include "api/lost_host.h"
 #include "replica/replica_manager.h"
 #include "wire/leader_and_isr.h"
 #include "wire/stop_replica.h"
@@ -332,6 +331,5 @@ void api_handle_update_metadata(struct api_request *r)
         if (res)
                 e = replica_manager_update_metadata(r->api->env.replicas, r->body, r->header.api_version,
                                                     res);
-        lost_host_check(r->api->lost_host);
         reply_control(r, e, res);
 }

@@ -237,7 +237,7 @@ static void respond(struct api_request *r)
         if (may_omit(r) && is_from_application(r, res))
                 omit_drained(r, res);
         /* After a crash too, one response must not both move a partition and omit its old leader. */
-        if (r->session->use.habits.library == LIBRARY_RDKAFKA && is_from_application(r, res))
+        if (r->session->is_recent_rdkafka && is_from_application(r, res))
                 metadata_cache_list_suspect(r->api->env.metadata,
                                             r->listener->secondary ? r->listener->name : "", &r->arena, res);
         tell_rights(r, req, res);

@@ -89,7 +89,6 @@ struct api {
         struct relay *relay;
         _Atomic int64_t produced_ms, heartbeat_ms, stray_ms, paused_until_ms;
         struct drain_wait *drain_wait, *failover_wait;
-        struct lost_host *lost_host;
         pthread_mutex_t lock;
         struct auto_create auto_create; /* lock */
 };

@@ -2,7 +2,6 @@
  * read it; the SASL state belongs to the connection's loop. */
 #pragma once
 
-#include "api/lost_host.h"
 #include "api/request.h"
 #include "auth/sasl.h"
 
@@ -26,7 +25,7 @@ struct api_session {
         atomic_bool has_produced;       /* it is a producer's connection */
         atomic_bool takes_hints;        /* its Produce or Fetch responses can name a new leader (KIP-951) */
         atomic_bool has_validated;      /* it is a consumer's: admin clients send no OffsetForLeaderEpoch */
-        struct client_use use;
+        bool is_recent_rdkafka;
 };
 
 /* Creates the session if needed. false: the frame is no Kafka request, or cannot be served, and is dealt

@@ -272,10 +272,6 @@ static const struct config_row rows[] = {
         {"leader.forwarding.ms", CONFIG_DURATION_MS, AT(leader_forwarding_ms), "7000", 0, 60000,
          .help = "For how long after a planned leader change the old leader forwards or redirects clients "
                  "that still use it, and delays its own exit for them; 0: not at all."},
-        {"lost.host.disconnect.enable", CONFIG_BOOL, AT(lost_host_disconnect), "true",
-         .help = "After another broker's host is lost, close the connections of affected clients once, so "
-                 "that "
-                 "they find the new leaders before their own timeouts."},
 
         {"drain.slot.lease.ms", CONFIG_DURATION_MS, AT(drain_slot_lease_ms), "600000", 1000, DAY_MS,
          .help = "Lease on the drain slot, counted from the last drain request, or from when the broker "

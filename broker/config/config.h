@@ -63,7 +63,7 @@ struct broker_config {
         struct coordinator_topic_config offsets_topic, transactions_topic;
         int64_t group_lag_interval_ms, memory_limit_bytes;
 
-        bool controlled_shutdown_enable, lost_host_disconnect;
+        bool controlled_shutdown_enable;
         int32_t controlled_shutdown_max_retries;
         int64_t controlled_shutdown_retry_backoff_ms, leader_forwarding_ms;
 

@@ -89,7 +89,6 @@ void conn_close(struct net_conn *c, enum close_reason why)
         list_remove(&c->stranger_node);
         list_remove(&c->ending_node);
         list_remove(&c->parked_node);
-        list_remove(&c->candidate_node);
         buf_done(&c->frame);
         buf_done(&c->stash);
         conn_uncharge(c);
@@ -282,7 +281,6 @@ struct net_conn *conn_new(struct net_worker *w, const struct net_arrival *a)
         list_init(&c->done);
         list_init(&c->yielded);
         list_init(&c->parked_node);
-        list_init(&c->candidate_node);
         list_init(&c->partial_node);
         list_init(&c->keeping_node);
         list_init(&c->ending_node);

@@ -94,10 +94,7 @@ static int conn_deliver(struct net_conn *c)
         c->frames_left--;
         metric_add(&net_metrics[NET_REQUESTS], 1);
         metric_add(&net_metrics[NET_BYTES_IN], (int64_t)(r->frame.len + sizeof(c->prefix)));
-        if (c->dismissed)
-                net_request_done(r);
-        else
-                conn_handle(c, r, r->received_us);
+        conn_handle(c, r, r->received_us);
         return 0;
 }
 

@@ -89,17 +89,12 @@ void conn_collect(struct net_conn *c, bool end_of_pass, bool from_task)
         }
 }
 
-void conn_end_output(struct net_conn *c)
-{
-        if (!c->output_ended)
-                (void)shutdown(c->fd, SHUT_WR); /* it fails only if the connection is broken already */
-        c->output_ended = true;
-}
-
 static void conn_retire(struct net_conn *c, struct net_request *r)
 {
-        if (r->ends_output)
-                conn_end_output(c);
+        if (r->ends_output && !c->output_ended) {
+                (void)shutdown(c->fd, SHUT_WR); /* it fails only if the connection is broken already */
+                c->output_ended = true;
+        }
         list_remove(&r->node);
         c->n_requests--;
         (void)request_free(r);

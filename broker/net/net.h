@@ -101,8 +101,6 @@ struct net_ops {
         bool (*may_exceed_limit)(const struct buf *frame);
         /* [connection's loop] Polled while a connection is muted: must it be read now? May be NULL. */
         bool (*ends_mute)(void *session, void *userdata);
-        /* [connection's loop] Chooses the connections for net_server_dismiss(). */
-        bool (*should_dismiss)(void *session, void *userdata);
         /* [any thread] A connection is admitted; @connections includes it. May be NULL. */
         void (*on_admission)(int connections);
         /* [connection's loop] The handler owns answering @r: one of the three calls below, now or later; or
@@ -132,10 +130,6 @@ void net_server_stop_accepting(struct net_server *s);
 struct net_server *net_server_free(struct net_server *s);
 DEFINE_FREEP(struct net_server, net_server_free)
 int net_server_connections(const struct net_server *s); /* [any thread] */
-/* [any thread] After @delay_ms, end those of the present connections that net_ops.should_dismiss chooses, at
- * most 250 per second. Every request that has been handed on gets its response, and no later one is handled.
- * Without memory, connections stay. */
-void net_server_dismiss(struct net_server *s, int64_t delay_ms);
 
 /* Inside on_request(): lift the limits of an unauthenticated connection. */
 void net_request_authenticated(struct net_request *r);

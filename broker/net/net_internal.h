@@ -63,13 +63,11 @@ struct net_worker {
         _Atomic int n_conns; /* those on their way to it included */
         struct list
                 conns; /* every open connection, by last activity: the head is the next to be idle too long */
-        struct list partials;   /* those in the middle of a frame, by its start */
-        struct list keeping;    /* those that keep request memory and are not read for it */
-        struct list ending;     /* those whose peer has sent its last byte, by when that was seen */
-        struct list strangers;  /* those that have yet to authenticate, oldest first */
-        struct list parked;     /* those that have used up their time slice, in the order of their turns */
-        struct list candidates; /* those that net_server_dismiss() has yet to check */
-        struct loop_timer *dismissal;
+        struct list partials;  /* those in the middle of a frame, by its start */
+        struct list keeping;   /* those that keep request memory and are not read for it */
+        struct list ending;    /* those whose peer has sent its last byte, by when that was seen */
+        struct list strangers; /* those that have yet to authenticate, oldest first */
+        struct list parked;    /* those that have used up their time slice, in the order of their turns */
         struct loop_task turn_task;
         bool turn_posted;
         int n_sending; /* those whose peer does not take its answers as fast as they come */
@@ -161,14 +159,13 @@ struct net_conn {
         struct list requests; /* net_request.node, in order of arrival, until the answer has left */
         int n_requests;
         bool output_ended;           /* see net_request_end_output() */
-        bool dismissed;              /* see net_server_dismiss() */
         _Atomic bool awaits_disk;    /* the next bytes to send are being loaded */
         _Atomic size_t unsent_bytes; /* memory of responses not yet handed to the kernel */
         _Atomic uint64_t urgent_id;  /* of its latest urgent request */
         _Atomic bool gone;           /* closed; for handlers */
 
         int64_t active_ms, frame_since_ms, frame_active_ms, sent_ms, ending_since_ms, born_ms;
-        struct list worker_node, partial_node, keeping_node, ending_node, stranger_node, candidate_node;
+        struct list worker_node, partial_node, keeping_node, ending_node, stranger_node;
         struct list queue_node, paused_node; /* the budget's lock */
 
         pthread_mutex_t
@@ -258,7 +255,6 @@ int conn_schedule_unmute(struct net_conn *c) must_check; /* 0 or CONN_FAIL() */
 
 /* conn_out.c */
 void conn_collect(struct net_conn *c, bool end_of_pass, bool from_task);
-void conn_end_output(struct net_conn *c);
 int conn_flush(struct net_conn *c) must_check; /* 0 or CONN_FAIL() */
 /* Is the first request one that waited for its turn? Then it has been handed on. */
 bool conn_hand_on_waiting(struct net_conn *c);
@@ -306,7 +302,6 @@ enum net_metric {
         NET_FRAMES_QUEUED,
         NET_SLICES_USED_UP,
         NET_OFFLOADED,
-        NET_DISMISSED,
         N_NET_METRICS
 };
 extern struct metric net_metrics[N_NET_METRICS];

@@ -34,10 +34,6 @@ struct metric net_metrics[N_NET_METRICS] = {
         [NET_SLICES_USED_UP] = {.type = METRIC_T_COUNTER,
                                 .name = "stepdown_net_yields_total",
                                 .help = "Times a connection used up its time slice and had to wait its turn"},
-        [NET_DISMISSED] =
-                {.type = METRIC_T_COUNTER,
-                 .name = "stepdown_net_lost_host_disconnects_total",
-                 .help = "Client connections ended after a lost host, so that the clients request metadata"},
         [NET_OFFLOADED] = {.type = METRIC_T_COUNTER,
                            .name = "stepdown_net_bulk_requests_total",
                            .help = "Requests with so many entries that the bulk thread served them"},

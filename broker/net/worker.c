@@ -213,7 +213,6 @@ int worker_new(struct net_server *s, struct loop *l, struct net_worker **ret)
         list_init(&w->keeping);
         list_init(&w->ending);
         list_init(&w->parked);
-        list_init(&w->candidates);
         w->turn_task = (struct loop_task){.fn = worker_on_turn, .userdata = w};
         r = loop_add_timer(l, on_tick, w, &w->tick);
         if (r < 0) {
@@ -228,7 +227,6 @@ void worker_close(struct net_worker *w)
 {
         w->closed = true;
         w->tick = loop_timer_remove(w->tick);
-        w->dismissal = loop_timer_remove(w->dismissal);
         while (!list_empty(&w->conns))
                 conn_close(list_entry(w->conns.next, struct net_conn, worker_node), CLOSE_SERVER_STOPPED);
 }

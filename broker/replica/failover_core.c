@@ -28,15 +28,9 @@ void failover_note_replaced(struct failover *f)
         f->hold_until_ms = 0;
 }
 
-void failover_note_departure(struct failover *f, int32_t id)
+void failover_note_departure(struct failover *f)
 {
-        if (id == f->suspect_id)
+        /* The alarm was true, so the next one counts again. */
+        if (f->suspect_id >= 0)
                 f->alarm_until_ms = 0;
-}
-
-bool failover_is_unnoticed(bool was_draining, bool is_awaited)
-{
-        /* A drain has sent its clients away. A crash breaks every connection, so only one that is still
-         * intact rules a crash out. */
-        return !was_draining && is_awaited;
 }

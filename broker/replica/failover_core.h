@@ -25,8 +25,5 @@ bool failover_note_break(struct failover *f, int32_t id, int64_t now_ms);
 void failover_note_recovery(struct failover *f, int32_t id);
 /* The suspect leads nothing any more. */
 void failover_note_replaced(struct failover *f);
-/* Broker @id is no longer live. */
-void failover_note_departure(struct failover *f, int32_t id);
-/* Whether the clients of a departed broker may be unaware of that. @is_awaited: this broker's own connection
- * to it is intact, and has a Fetch request outstanding. */
-bool failover_is_unnoticed(bool was_draining, bool is_awaited);
+/* The suspect, if there is one, is no longer live. */
+void failover_note_departure(struct failover *f);

@@ -51,7 +51,6 @@ struct fetch_lane { /* a connection with one session (KIP-227) */
         bool must_begin;    /* what the leader's session holds is in doubt */
         uint32_t number, generation; /* of the latest request; of the session */
         int n_in_flight;
-        bool is_awaiting;     /* as reported to the metadata cache */
         int32_t failures;     /* in a row */
         int64_t idle_wait_ms; /* how long the next request may wait if nothing is to be told with it */
         struct list ready, members;

@@ -527,18 +527,6 @@ static void on_answer(const struct sent *sent, const struct fetch_response *resp
                 name_everything(lane);
 }
 
-static void report_awaiting(struct fetch_lane *lane)
-{
-        struct metadata_cache *m = lane->f->owner->m->metadata;
-        bool is_awaiting = lane->n_in_flight > 0 && lane->failures == 0;
-
-        if (is_awaiting && !lane->is_awaiting)
-                is_awaiting = metadata_cache_begin_awaiting(m, lane->f->broker_id) == 0;
-        else if (!is_awaiting && lane->is_awaiting)
-                metadata_cache_end_awaiting(m, lane->f->broker_id);
-        lane->is_awaiting = is_awaiting;
-}
-
 static void on_fetched(int r, const void *response, struct arena *arena, void *userdata)
 {
         cleanup_with(freep) struct sent *sent = userdata;
@@ -554,7 +542,6 @@ static void on_fetched(int r, const void *response, struct arena *arena, void *u
                         on_answer(sent, resp);
         }
         fetcher_schedule(lane->f);
-        report_awaiting(lane);
 }
 
 /* --- life --- */

@@ -99,7 +99,6 @@ struct metadata_cache *metadata_cache_free(struct metadata_cache *m)
         free(m->listener);
         buf_done(&m->endpoints);
         buf_done(&m->suspect_endpoints);
-        buf_done(&m->awaited);
         free(m->cluster_id);
         pthread_rwlock_destroy(&m->lock);
         free(m);
@@ -215,7 +214,6 @@ static int apply_brokers(struct metadata_cache *m, const struct update_metadata_
                 set_endpoint(m, b, version, &brokers[i]);
         }
         qsort(brokers, (size_t)n, sizeof(*brokers), compare_brokers);
-        metadata_note_departures(m, brokers, n);
         free(m->brokers);
         m->brokers = brokers;
         m->n_brokers = n;
@@ -395,8 +393,6 @@ static int apply_partition(struct metadata_cache *m, struct wire_str name, const
         }
         if (m->progress.assignments_version != was_version)
                 t->assignments_version = m->progress.assignments_version;
-        if (old && !another)
-                metadata_note_leader(t, old->leader, s->leader);
         r = topic_set_id(m, t, id);
         return r < 0 ? r : put_partition(t, s);
 }
@@ -521,7 +517,6 @@ void metadata_cache_lead(struct metadata_cache *m, struct wire_str topic, int32_
         at = t ? find_position(t, partition) : 0;
         if (t && at < t->n_partitions && t->partitions[at]->index == partition &&
             leader_epoch > t->partitions[at]->leader_epoch) {
-                metadata_note_leader(t, t->partitions[at]->leader, leader);
                 t->partitions[at]->leader = leader;
                 t->partitions[at]->leader_epoch = leader_epoch;
         }

@@ -1,14 +1,10 @@
 #include "replica/metadata_failover.h"
 
-#include <assert.h>
 #include <string.h>
 
 #include "base/clock.h"
 #include "replica/metadata_internal.h"
 #include "wire/metadata.h"
-
-/* LeaderAndIsr can name a successor before UpdateMetadata omits the broker. */
-#define LEADERS_AHEAD_MS 5000
 
 static const struct cached_topic *find_topic(const struct metadata_cache *m, struct wire_str name,
                                              const struct uuid *id)
@@ -37,66 +33,10 @@ static bool has_suspect(const struct metadata_cache *m)
         return clock_mono_ms() < m->failover.hold_until_ms;
 }
 
-void metadata_note_leader(struct cached_topic *t, int32_t from, int32_t to)
-{
-        if (from >= 0 && to >= 0 && to != from)
-                t->leader_changed_ms = clock_mono_ms();
-}
-
-static int32_t *find_awaited(const struct metadata_cache *m, int32_t id)
-{
-        int32_t *ids = (int32_t *)m->awaited.data;
-
-        for (size_t i = 0; i < m->awaited.len / sizeof(*ids); i++)
-                if (ids[i] == id)
-                        return &ids[i];
-        return NULL;
-}
-
-int metadata_cache_begin_awaiting(struct metadata_cache *m, int32_t id)
-{
-        int r;
-
-        pthread_rwlock_wrlock(&m->lock);
-        r = buf_append(&m->awaited, &id, sizeof(id));
-        pthread_rwlock_unlock(&m->lock);
-        return r;
-}
-
-void metadata_cache_end_awaiting(struct metadata_cache *m, int32_t id)
-{
-        int32_t *entry;
-
-        pthread_rwlock_wrlock(&m->lock);
-        entry = find_awaited(m, id);
-        assert(entry);
-        m->awaited.len -= sizeof(id);
-        memmove(entry, m->awaited.data + m->awaited.len, sizeof(id));
-        pthread_rwlock_unlock(&m->lock);
-}
-
-void metadata_note_departures(struct metadata_cache *m, const struct metadata_broker *live, int32_t n_live)
-{
-        int64_t now_ms = clock_mono_ms();
-
-        m->n_departures = 0;
-        for (int32_t i = 0, k = 0; i < m->n_brokers; i++) {
-                const struct metadata_broker *b = &m->brokers[i];
-
-                while (k < n_live && live[k].id < b->id)
-                        k++;
-                if (k < n_live && live[k].id == b->id)
-                        continue;
-                failover_note_departure(&m->failover, b->id);
-                if (failover_is_unnoticed(b->draining, find_awaited(m, b->id)) &&
-                    m->n_departures < METADATA_DEPARTURES_MAX)
-                        m->departures[m->n_departures++] =
-                                (struct metadata_departure){.broker = *b, .at_ms = now_ms};
-        }
-}
-
 void metadata_review_suspect(struct metadata_cache *m)
 {
+        if (!metadata_find_broker(m, m->failover.suspect_id))
+                failover_note_departure(&m->failover);
         if (has_suspect(m) && !leads_any(m, m->failover.suspect_id))
                 failover_note_replaced(&m->failover);
 }
@@ -204,40 +144,4 @@ bool metadata_cache_names_suspect(struct metadata_cache *m, const struct metadat
                 (metadata_request_wants_all(req, version) || leads_requested(m, req, m->failover.suspect_id));
         pthread_rwlock_unlock(&m->lock);
         return names;
-}
-
-bool metadata_cache_take_departure(struct metadata_cache *m, struct metadata_departure *ret)
-{
-        bool exists;
-
-        pthread_rwlock_wrlock(&m->lock);
-        exists = m->n_departures > 0;
-        if (exists)
-                *ret = m->departures[--m->n_departures];
-        pthread_rwlock_unlock(&m->lock);
-        return exists;
-}
-
-bool metadata_cache_has_failed_over(struct metadata_cache *m, const struct metadata_departure *d,
-                                    struct wire_str name, const struct uuid *id)
-{
-        const struct cached_topic *t;
-        bool has;
-
-        pthread_rwlock_rdlock(&m->lock);
-        t = find_topic(m, name, id);
-        has = t && (t->leader_changed_ms > d->at_ms - LEADERS_AHEAD_MS || leads_in(t, d->broker.id));
-        pthread_rwlock_unlock(&m->lock);
-        return has;
-}
-
-int32_t metadata_cache_rank(struct metadata_cache *m, int32_t id)
-{
-        int32_t rank = 0;
-
-        pthread_rwlock_rdlock(&m->lock);
-        while (rank < m->n_brokers && m->brokers[rank].id < id)
-                rank++;
-        pthread_rwlock_unlock(&m->lock);
-        return rank;
 }

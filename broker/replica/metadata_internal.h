@@ -20,7 +20,6 @@ struct cached_topic {
         struct cached_partition **partitions; /* ascending by index */
         int32_t n_partitions, capacity;
         uint64_t assignments_version; /* the cache's, when this topic last changed it */
-        int64_t leader_changed_ms;
         int32_t name_len;
         char name[];
 };
@@ -37,10 +36,7 @@ struct metadata_cache {
         int32_t controller_id;
         struct filling filling;
         struct failover failover;
-        struct buf suspect_endpoints; /* struct cached_endpoint; the inter-broker one has no name */
-        struct buf awaited; /* int32_t: a broker ID for each connection that awaits a Fetch response */
-        struct metadata_departure departures[METADATA_DEPARTURES_MAX];
-        int32_t n_departures;
+        struct buf suspect_endpoints;    /* struct cached_endpoint; the inter-broker one has no name */
         struct metadata_broker *brokers; /* ascending by id */
         int32_t n_brokers;
         _Atomic int64_t drain_began_ms; /* read without the lock */
@@ -56,7 +52,4 @@ struct cached_topic *metadata_find_topic(const struct metadata_cache *m, struct 
 const struct cached_partition *metadata_find_partition(const struct cached_topic *t, int32_t partition);
 
 /* metadata_failover.c, under the write lock */
-void metadata_note_leader(struct cached_topic *t, int32_t from, int32_t to);
-/* Before @live, which ascends by ID, replaces the brokers. */
-void metadata_note_departures(struct metadata_cache *m, const struct metadata_broker *live, int32_t n_live);
 void metadata_review_suspect(struct metadata_cache *m); /* after an update */

@@ -443,14 +443,6 @@ void server_fill_controller_ops(struct server *s, struct controller_ops *ret)
         };
 }
 
-static void dismiss_clients(int64_t delay_ms, void *userdata)
-{
-        struct server *s = userdata;
-
-        if (s->net)
-                net_server_dismiss(s->net, delay_ms);
-}
-
 void server_fill_api_env(struct server *s, struct api_env *ret)
 {
         *ret = (struct api_env){
@@ -469,7 +461,6 @@ void server_fill_api_env(struct server *s, struct api_env *ret)
                 .slow_request_ms = s->config->slow_request_ms,
                 .forwarding_ms = s->config->leader_forwarding_ms,
                 .auto_create = server_auto_create,
-                .dismiss_clients = s->config->lost_host_disconnect ? dismiss_clients : NULL,
                 .want_topic = want_topic,
                 .prepare_topics = prepare_topics,
                 .describe_configs = server_describe_configs,

@@ -368,7 +368,6 @@ static int listen_for_clients(struct server *s, const struct descriptor_shares *
         ops = (struct net_ops){.on_request = api_on_request,
                                .free_session = api_free_session,
                                .ends_mute = api_ends_mute,
-                               .should_dismiss = api_should_dismiss,
                                .may_exceed_limit = api_is_of_broker,
                                .on_admission = descriptors_note_connections,
                                .userdata = s->api};

@@ -12,7 +12,7 @@ static void a_hold_ends_with_the_failover_and_not_with_the_departure(void **stat
 
         (void)state;
         failover_note_break(&f, 1, 1000);
-        failover_note_departure(&f, 1);
+        failover_note_departure(&f);
         failover_note_break(&f, 2, 1200);
         assert_int_equal(f.hold_until_ms, 1500);
         failover_note_replaced(&f);
@@ -42,6 +42,7 @@ static void a_recovered_link_ends_the_hold(void **state)
         assert_int_equal(f.hold_until_ms, 1500);
         failover_note_recovery(&f, 1);
         assert_int_equal(f.hold_until_ms, 0);
+        failover_note_departure(&f);
         assert_false(failover_note_break(&f, 1, 2000));
 }
 
@@ -53,16 +54,8 @@ static void every_real_crash_holds_responses(void **state)
         for (int64_t now_ms = 1000; now_ms < 5000; now_ms += 1000) {
                 failover_note_break(&f, 1, now_ms);
                 assert_int_equal(f.hold_until_ms, now_ms + 500);
-                failover_note_departure(&f, 1);
+                failover_note_departure(&f);
         }
-}
-
-static void only_an_intact_connection_shows_that_clients_are_unaware(void **state)
-{
-        (void)state;
-        assert_true(failover_is_unnoticed(false, true));
-        assert_false(failover_is_unnoticed(false, false));
-        assert_false(failover_is_unnoticed(true, true));
 }
 
 int main(void)
@@ -72,7 +65,6 @@ int main(void)
                 cmocka_unit_test(flapping_links_hold_responses_once_per_minute),
                 cmocka_unit_test(a_recovered_link_ends_the_hold),
                 cmocka_unit_test(every_real_crash_holds_responses),
-                cmocka_unit_test(only_an_intact_connection_shows_that_clients_are_unaware),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

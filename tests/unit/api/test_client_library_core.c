@@ -1,0 +1,44 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "api/client_library_core.h"
+
+static bool is_recent(const char *software, const char *version)
+{
+        return client_is_recent_rdkafka(wire_str(software), wire_str(version));
+}
+
+static void its_bindings_count_and_other_libraries_do_not(void **state)
+{
+        (void)state;
+        assert_true(is_recent("confluent-kafka-dotnet", "2.10.0"));
+        assert_false(is_recent("apache-kafka-java", "4.4.0"));
+        assert_false(is_recent(NULL, "2.10.0"));
+}
+
+static void librdkafka_counts_from_version_2_10(void **state)
+{
+        static const char *const recent[] = {"2.10.0", "2.16.2-rdkafka-2.16.2", "1.4.0-librdkafka-2.10.1",
+                                             "10.0"};
+        static const char *const others[] = {"2.0.2", "2.8.0", "2.12.0-rdkafka-2.3.0", "1.9.2", "unknown",
+                                             "",      NULL};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(recent); i++)
+                assert_true(is_recent("librdkafka", recent[i]));
+        for (size_t i = 0; i < ARRAY_SIZE(others); i++)
+                assert_false(is_recent("librdkafka", others[i]));
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(its_bindings_count_and_other_libraries_do_not),
+                cmocka_unit_test(librdkafka_counts_from_version_2_10),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
