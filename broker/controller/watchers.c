@@ -165,6 +165,7 @@ void loader_on_topic_vanished(struct controller *c, struct ctx_topic *t)
                 if (t->partitions[i])
                         sender_announce_metadata(c, t->partitions[i]);
         deletion_forget_topic(c, t);
+        sender_kick_all(c);
 }
 
 static void forget_missing(struct controller *c, struct map *present)

@@ -9,8 +9,6 @@
 #include "wire/str_copy.h"
 #include "wire/update_metadata.h"
 
-#define LEADER_DELETED (-2)
-
 bool topic_name_valid(struct wire_str name)
 {
         static const char legal[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";

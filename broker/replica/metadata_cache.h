@@ -18,7 +18,8 @@ struct metadata_response;
 
 #define METADATA_HOST_SIZE 256
 #define METADATA_RACK_SIZE 128
-#define TOPIC_NAME_SIZE    250 /* 249 bytes and NUL */
+#define LEADER_DELETED     (-2) /* in UpdateMetadata: the topic is being deleted, or has vanished */
+#define TOPIC_NAME_SIZE    250  /* 249 bytes and NUL */
 
 struct metadata_broker {
         int32_t id;

@@ -542,6 +542,19 @@ static void drop_stray(struct replica_manager *m, const struct update_metadata_r
                     SL_STR("code", kafka_error_name(error)));
 }
 
+/* No StopReplica follows if another program has removed the topic from ZooKeeper. Its leader would keep
+ * accepting writes, and no drain could move it. The log stays. */
+static void stop_deleted(struct replica_manager *m, const struct update_metadata_request_topic_state *t,
+                         const struct update_metadata_request_partition_state *s)
+{
+        cleanup_with(partition_unrefp) struct partition *p =
+                s->leader == LEADER_DELETED ? replica_find(m, t->topic_name, s->partition_index) : NULL;
+
+        /* A new topic may have the same name already. */
+        if (p && uuid_equal(&p->topic_id, &t->topic_id))
+                (void)stop_one(m, &(struct stop){t->topic_name, s->partition_index, -1, false});
+}
+
 /* A follower receives no LeaderAndIsr when its leader changes the ISR. */
 static void note_isr(struct replica_manager *m, struct wire_str topic,
                      const struct update_metadata_request_partition_state *s)
@@ -586,6 +599,7 @@ int replica_manager_update_metadata(struct replica_manager *m, const struct upda
                 for (int32_t j = 0; j < t->partition_states.n; j++) {
                         say_metadata(m, req, t->topic_name, &t->partition_states.items[j]);
                         drop_stray(m, t, &t->partition_states.items[j]);
+                        stop_deleted(m, t, &t->partition_states.items[j]);
                         note_isr(m, t->topic_name, &t->partition_states.items[j]);
                 }
         }

@@ -8,6 +8,7 @@ import cluster as c
 import kafka_wire as k
 from harness import PATIENT, ClusterCase
 from kafka_link import Link
+from shared_zookeeper import delete_tree
 from tcp_proxy import PASS
 from test_sessions import NOT_LEADER, SessionCase
 from zk_client import ZooKeeperClient
@@ -117,6 +118,27 @@ class CutOff(SessionCase):
                 c.wait_for("it reports that", lambda b=broker: (b.try_get("/v1/broker") or {}).get("fenced"))
                 self.proxies[broker.id].set(PASS)
                 c.wait_for("it serves again", lambda: write() == 0)
+
+
+class VanishedTopic(ClusterCase):
+    """Another program removes the topic's znodes, so no broker is told to delete it."""
+
+    sidecars = False
+    config = PATIENT
+
+    def test_its_leader_resigns_and_serves_the_same_log_when_the_znode_returns(self):
+        broker = self.cluster[self.cluster.controller().id % 3 + 1]
+        self.place("vanished", [[broker.id, self.cluster.controller().id]], min_isr=1)
+        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk, Link(broker, 60) as link:
+            def write():
+                return (r := link.produce("vanished", k.batch()))["error"] == 0 and r
+
+            first = c.wait_for("it serves", write)
+            assignment = zk.get(path := "/brokers/topics/vanished")
+            delete_tree(zk, path)
+            c.wait_for("it rejects writes", lambda: not write())
+            zk.create(path, assignment)
+            self.assertGreater(c.wait_for("it serves again", write)["base_offset"], first["base_offset"])
 
 
 class SurvivingSession(SessionCase):

@@ -538,10 +538,21 @@ static void on_answer(int r, const void *response, struct arena *arena, void *us
 
 /* --- sending --- */
 
+/* The znode of a vanished topic is back. Its LeaderAndIsr may have been sent already, and the news of the
+ * deletion would stop that replica again. */
+static bool is_restored(const struct sender *s, const struct ctx_partition *p)
+{
+        const struct ctx_topic *t = p->topic->forgotten ? ctx_topic(&s->c->ctx, p->topic->name) : NULL;
+
+        return t && uuid_equal(&t->id, &p->topic->id) && p->number < t->n_partitions;
+}
+
 static bool wanted(const struct sender *s, enum kind k, struct ctx_partition *p)
 {
         struct ctx_slot *slot;
 
+        if (is_restored(s, p))
+                return false;
         if (k == KIND_UM)
                 return p->topic->deleting || p->topic->forgotten || (p->has_state && !p->unreadable);
         if (p->topic->forgotten)
