@@ -103,7 +103,8 @@ int16_t record_error(int r, struct wire_str *ret_message)
                 {-EBADMSG, KAFKA_UNKNOWN_SERVER_ERROR,
                  "the znode is malformed; repair or delete it in ZooKeeper"},
                 {-EPERM, KAFKA_UNKNOWN_SERVER_ERROR,
-                 "a znode ACL denies access; check zookeeper.digest.file"},
+                 "a znode ACL denies access; check zookeeper.digest.file, or STEPDOWN_ZOOKEEPER_DIGEST_FILE "
+                 "for a command with --zookeeper"},
                 {-ENOENT, KAFKA_UNKNOWN_SERVER_ERROR, "the ZooKeeper chroot does not exist; create it first"},
                 {-EIO, KAFKA_REQUEST_TIMED_OUT, "ZooKeeper did not complete the request; retry"},
         };

@@ -199,7 +199,7 @@ class ZooKeeperAcls(ClusterCase):
         with ZooKeeperClient(self.cluster.zookeeper) as zk:
             self.assertIsNone(zk.get("/clusters"))
         self.assertIn("created the chroot", users("set", "bob", "--password-file", secret).stderr)
-        self.assertEqual(users("set", "eve", "--password-file", secret).stderr, "")
+        self.assertNotIn("chroot", users("set", "eve", "--password-file", secret).stderr)
         self.assertRegex(users("list").stdout, "(?s)bob.*eve|eve.*bob")
 
     def test_znodes_are_protected(self):
@@ -211,8 +211,10 @@ class ZooKeeperAcls(ClusterCase):
         self.start_stopped()
         self.cluster.create_topic("t", 1, 1)
         add_user = ("users", "set", "bob", "--password-file", digest, "--zookeeper", connect)
-        self.assertIn("ACL", self.cluster.client(*add_user).stderr)
-        self.cluster.client(*add_user, env=os.environ | {"STEPDOWN_ZOOKEEPER_DIGEST_FILE": str(digest)}, check=True)
+        self.assertRegex(self.cluster.client(*add_user).stderr, "ACL.*STEPDOWN_ZOOKEEPER_DIGEST_FILE")
+        login = os.environ | {"STEPDOWN_ZOOKEEPER_DIGEST_FILE": str(digest)}
+        self.assertNotIn("can replace", self.cluster.client(*add_user, env=login, check=True).stderr)
+        self.assertIn("can replace", self.cluster.client(*add_user[:-1], f"{connect}-open", check=True).stderr)
         with ZooKeeperClient(self.cluster.zookeeper) as zk:
             self.assertIn(b"partitions", zk.get("/safe/brokers/topics/t"))
             self.assertRaises(ZooKeeperError, zk.delete, "/safe/controller")

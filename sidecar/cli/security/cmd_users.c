@@ -9,6 +9,7 @@
 #include "cli/common/verbs.h"
 #include "cli/security/security_ask.h"
 #include "security/users.h"
+#include "zk/zk_auth.h"
 
 #define ITERATIONS         8192
 #define PASSWORD_MAX_BYTES 1000
@@ -149,6 +150,11 @@ static int set_user(struct cluster *c, const char *user, int only, struct passwo
         for (int m = SASL_SCRAM_SHA_256; r == 0 && m <= SASL_SCRAM_SHA_512; m++)
                 if (only < 0 || only == m)
                         r = set(c, user, (enum sasl_mechanism)m, password);
+        if (r == 0 && c->zk && !*zk_auth_digest())
+                (void)fputs("stepdown users: warning: any client that may connect to ZooKeeper as this "
+                            "command did can replace these credentials. To protect a new user, set "
+                            "STEPDOWN_ZOOKEEPER_DIGEST_FILE to the brokers' zookeeper.digest.file.\n",
+                            stderr);
         return r;
 }
 
