@@ -144,7 +144,7 @@ COVERAGE = {
     "tests/unit/group/*": ["sim", *unit("fuzz/group")],
     "tests/unit/sidecar/fake_controller": unit("cli/drain"),
     "units/release/*.py": ["sources"],
-    "broker/base/privilege*": jobs("systemd", "inheritance"),
+    "sidecar/host/privilege*": jobs("systemd", "inheritance"),
     "tests/model/*": ["model"],
     "tests/sim/*": ["sim", "sim-asan"],
     "tests/fuzz/*": unit("fuzz/*"),
