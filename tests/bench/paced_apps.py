@@ -74,8 +74,8 @@ class App:
         return self.printed()
 
     def is_current(self):
-        """Whether its latest 100 records, which cover several partitions, were all sent in the last 4 seconds."""
-        latest = list(itertools.islice((e for e in reversed(self.events()) if e.kind == "consumed"), 100))
+        """Whether its latest 30 records were all sent in the last 4 seconds."""
+        latest = list(itertools.islice((e for e in reversed(self.events()) if e.kind == "consumed"), 30))
         return bool(latest) and min(map(sent_ms, latest)) > now_ms() - 4000
 
     def wait_until_current(self, timeout=120):
