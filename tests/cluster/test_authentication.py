@@ -199,7 +199,8 @@ class ZooKeeperAcls(ClusterCase):
         with ZooKeeperClient(self.cluster.zookeeper) as zk:
             self.assertIsNone(zk.get("/clusters"))
         self.assertIn("created the chroot", users("set", "bob", "--password-file", secret).stderr)
-        self.assertNotIn("chroot", users("set", "eve", "--password-file", secret).stderr)
+        self.assertRegex(users("set", "eve", "--password-file", secret).stderr,
+                         r"\Astepdown users: warning: .* can replace these credentials.*\n\Z")
         self.assertRegex(users("list").stdout, "(?s)bob.*eve|eve.*bob")
 
     def test_znodes_are_protected(self):
