@@ -1,4 +1,4 @@
-exe = executable('test_scenarios', 'test_scenarios.c', '../sim/fake_gate.c',
+exe = executable('test_scenarios', 'test_scenarios.c', 'scene_view.c', '../sim/fake_gate.c', '../sim/fake_kafka.c',
     dependencies: [sidecar_dep, cmocka_dep])
 foreach name : ['exits', 'gate', 'limits', 'overrides', 'sick_broker', 'single_replica']
     test('scenarios/' + name, exe, args: files(name + '.txt'), suite: 'unit', protocol: 'exitcode')

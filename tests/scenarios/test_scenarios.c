@@ -11,6 +11,7 @@
 #include "stop/ruling_json.h"
 #include "drain/sidecar_config.h"
 #include "../sim/fake_gate.h"
+#include "scene_view.h"
 
 #define TOLERANCE_MS 6000 /* one retry after the longest backoff */
 #define TURN_MS      240000
@@ -28,8 +29,6 @@ static struct scene {
 
         struct stop_facts facts;
         bool unreachable, denies, queue_moves, all_stopping;
-        struct exit_observation evidence; /* that the cluster's state gives the driver */
-        struct exit_watch watch;
         struct node_probe probe; /* CONTACT_RESPONDS: the broker serves */
 
         struct fake_gate gate;
@@ -55,22 +54,6 @@ static bool is(const char *word, const char *text)
 
 /* --- the cluster --- */
 
-/* As step_add_exits(). */
-static void add_exit(const struct stop_request *ask, struct stop_facts *facts)
-{
-        const struct exit_terms terms = {.budgets = scene.gate.limits.budgets,
-                                         .only_dead = ask->only_dead,
-                                         .is_gate = scene.is_evicting,
-                                         .restarts = ask->intent == STOP_INTENT_RESTART,
-                                         .is_stalled = ask->is_stalled};
-
-        exit_note(&scene.watch, &scene.evidence, scene.now_ms);
-        if (exit_judge(&scene.watch, &terms, scene.now_ms) == FINDING_OPEN)
-                facts->cure[exit_cause(scene.evidence.exit)] = STOP_WAIT_CATCH_UP;
-        if (ask->awaits_records_check && scene.evidence.risks_records)
-                facts->cure[CAUSE_LAST_REPLICA] = STOP_WAIT_OFFLINE;
-}
-
 static struct drain_event respond_to(int32_t node, const struct stop_request *ask)
 {
         struct stop_facts facts = scene.facts;
@@ -81,7 +64,7 @@ static struct drain_event respond_to(int32_t node, const struct stop_request *as
                 return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED, .endpoint = -1};
         if (scene.denies)
                 return ev;
-        add_exit(ask, &facts);
+        scene_view_add_exits(ask, scene.gate.limits.budgets, scene.is_evicting, scene.now_ms, &facts);
         ev.ruling = stop_ruling(&facts, (struct stop_policy){.forced = scene.request.force,
                                                              .ignores_holders = scene.request.force});
         ev.queue = (struct queue_report){.known = true, .all_stopping = scene.all_stopping};
@@ -127,36 +110,15 @@ static struct drain_event broker_response(void)
                            .single = scene.facts.cure[CAUSE_SINGLE_REPLICA] != STOP_WAIT_NOTHING}};
 }
 
-static bool set_evidence(const char *word)
-{
-        struct exit_observation *o = &scene.evidence;
-
-        if (exit_cause(exit_parse(word)) != CAUSE_NONE)
-                o->exit = exit_parse(word);
-        else if (is(word, "unconfirmed"))
-                o->has_witness = false;
-        else if (is(word, "in_sync"))
-                o->starts_outage = true;
-        else if (is(word, "writable"))
-                o->does_harm = false;
-        else if (is(word, "absentee"))
-                o->follows_absentee = true;
-        else if (is(word, "only_copy"))
-                o->risks_records = true;
-        else
-                return false;
-        return true;
-}
-
 static void set_cluster(char *const words[])
 {
         scene.facts = (struct stop_facts){0};
-        scene.evidence = (struct exit_observation){.has_witness = true, .does_harm = true};
+        scene_view_heal();
         scene.unreachable = scene.denies = scene.queue_moves = scene.all_stopping = false;
         for (; **words; words++) {
                 enum stop_cause cause = stop_cause_parse(*words);
 
-                if (set_evidence(*words))
+                if (scene_view_apply(*words))
                         continue;
                 if (is(*words, "unreachable"))
                         scene.unreachable = true;
@@ -166,7 +128,7 @@ static void set_cluster(char *const words[])
                         scene.queue_moves = true;
                 else if (is(*words, "all_stopping"))
                         scene.all_stopping = true;
-                else if (is(*words, stop_cause_name(cause)))
+                else if (is(*words, stop_cause_name(cause)) && !stop_cause_is_exit(cause))
                         scene.facts.cure[cause] = STOP_WAIT_CATCH_UP;
                 else
                         require(is(*words, "healthy"), "unknown state of the cluster");
@@ -368,6 +330,7 @@ static void run_line(char *line)
         if (is(words[0], "scenario")) {
                 scene = (struct scene){.probe.contact = CONTACT_RESPONDS};
                 fake_gate_restart();
+                scene_view_begin();
                 return;
         }
         if (is(words[0], "set")) {
