@@ -206,6 +206,8 @@ class Exits(StockKafkaCase):
         c.wait_for("another broker has the replica", lambda: self.isr(topic=SLOT_TOPIC) == [1, 2, 3], 120)
 
     def test_the_settings_of_the_slot_are_repaired(self):
+        for node in self.cluster.brokers:
+            node.kill_sidecar()  # or one might repair them before the check
         self.configure(SLOT_TOPIC, "--add-config", "cleanup.policy=compact")
         c.wait_for("the check fails", lambda: self.cluster.ask("check", 1).returncode == 80)
         self.cluster.use_sidecars(SETTINGS)

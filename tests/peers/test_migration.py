@@ -85,7 +85,10 @@ class KafkaCluster(c.Cluster):
         """Every broker is in sync and leads its share, so that each one serves from its own logs."""
         def balanced():
             self.client("preferred-election", "--bootstrap", self.bootstrap)
-            views = [metadata(b).values() for b in self.brokers]
+            try:
+                views = [metadata(b).values() for b in self.brokers]
+            except EOFError:
+                return False  # Stepdown lists no topics until the controller has sent it all of them
             return all(v and all(len(p["isr"]) == 3 and p["leader"] == p["replicas"][0] for p in v) for v in views)
 
         c.wait_for("the cluster is in sync and balanced", balanced, 180, 0.3)
