@@ -1,5 +1,5 @@
 """Commands that change more partitions than a KRaft controller allows in one request. The controller is real. The
-replicas are on two fake brokers, which only register, so that no log is created."""
+replicas are on two fake brokers, which only register and report empty logs, so that no log is created."""
 
 import json
 import tempfile
@@ -9,6 +9,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import cluster as c
+from fake_empty_logs import fake_empty_logs
 from kafka_schema import call
 from stock_kafka import CLUSTER_ID, StockKafka, metadata
 
@@ -25,12 +26,11 @@ class OneNode(StockKafka):
 
 class LargeRequests(unittest.TestCase):
     def register_fake_broker(self, broker: int):
-        """It advertises the real broker's address."""
         node = self.cluster[1]
         controller = SimpleNamespace(address=f"{node.host}:{node.settings['controller']}")
         registered = call(controller, "BrokerRegistration", 3, {
             "BrokerId": broker, "ClusterId": CLUSTER_ID, "IncarnationId": uuid.uuid4().bytes,
-            "Listeners": [{"Name": "CLIENT", "Host": node.host, "Port": node.settings["kafka"]}],
+            "Listeners": [{"Name": "CLIENT", "Host": node.host, "Port": self.enterContext(fake_empty_logs(node))}],
             "Features": [{"Name": f"{name}.version", "MaxSupportedVersion": 999} for name in FEATURES],
             "LogDirs": [uuid.uuid4().bytes]})
         self.assertEqual(registered["ErrorCode"], 0)
