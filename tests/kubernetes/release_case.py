@@ -183,11 +183,11 @@ class ReleaseCase(HelmCase):
 
     def start_loads(self, rate=200, **options):
         """One producer with acks=all and one with acks=1. Both read their records back."""
-        loads = []
-        for acks in ("all", "1"):
-            self.stepdown("topics", "create", f"acks-{acks}", "--partitions", 6, "--replication-factor", 3)
-            loads.append(self.enterContext(Load(self.client, f"acks-{acks}", 6, rate=rate, acks=acks, **options)))
-        return loads
+        return [self.start_load(f"acks-{acks}", acks, rate, **options) for acks in ("all", "1")]
+
+    def start_load(self, topic, acks, rate=200, **options):
+        self.stepdown("topics", "create", topic, "--partitions", 6, "--replication-factor", 3)
+        return self.enterContext(Load(self.client, topic, 6, rate=rate, acks=acks, **options))
 
     def assert_no_loss(self, loads, writes_may_fail=False):
         for load in loads:

@@ -64,7 +64,9 @@ class Life(UpgradeCase):
         self.upgrade(networkPolicy={"extraEgress": [{"ports": [{"port": 7443}]}]})
         self.assertEqual(self.uids(), before)
         self.fail_at_run_time_and_roll_back()
+        self.assert_no_loss([loads.pop()])  # the next step kills a broker, which may lose writes with acks=1
         self.upgrade_while_a_broker_is_down()
+        loads.append(self.start_load("acks-1-after-the-crash", "1"))
         self.delete_all_pods()
         self.grow_and_shrink()
         self.assertEqual([load.stats()["failed"] for load in loads], [0, 0])
