@@ -44,8 +44,9 @@ class SecureKafka(StockKafka):
 class Security(StockKafkaCase):
     cluster_class = SecureKafka
 
-    def servers(self, listener="other"):
-        return ",".join(f"127.0.0.1:{node.settings[listener]}" for node in self.cluster.brokers)
+    def servers(self, listener="other", first=None):
+        nodes = sorted(self.cluster.brokers, key=lambda node: node is not first)
+        return ",".join(f"127.0.0.1:{node.settings[listener]}" for node in nodes)
 
     def properties(self, name, **settings):
         trust = {"ssl.truststore.type": "PEM", "ssl.truststore.location": self.cluster.ca.cert}
@@ -170,16 +171,17 @@ class Security(StockKafkaCase):
         self.allow("blind", "Describe", "--topic", "*")
         self.expect(lambda: self.query(self.login("blind"), "preferred-election"), 0)
 
-    def settings_for(self, user):
+    def settings_for(self, user, extra=None):
         """The rights that any stop needs, except those for the slot."""
         self.allow(user, "Describe,DescribeConfigs", "--topic", "*")
         self.allow(user, "Describe,Alter", "--cluster")
-        return {"bootstrap.servers": self.servers(), "client.properties": str(self.login(user)),
-                "deadline.policy": "block"}
+        common = {"client.properties": str(self.login(user)), "deadline.policy": "block"} | (extra or {})
+        # All nodes share this host, so a sidecar takes the broker at the first address for its own.
+        return lambda node: common | {"bootstrap.servers": self.servers(first=node)}
 
     def test_a_missing_right_for_the_slot_opens_no_exit(self):
         node = self.cluster[1]
-        self.cluster.use_sidecars(self.settings_for("reader") | {"broker.silent.budget": "6s"})
+        self.cluster.use_sidecars(self.settings_for("reader", {"broker.silent.budget": "6s"}))
         self.expect(lambda: node.stepdown("check", 1), 1, f"Read on topic {SLOT_TOPIC}")
         stops = [self.enterContext(each.begin_stop()) for each in self.cluster.brokers]
         for stop in stops:
