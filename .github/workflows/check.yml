@@ -46,7 +46,7 @@ jobs:
         # A change runs .ci/run, which is 0 here. A nightly or manual run has the shards of ./check --all.
         shard: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
-          && '[0]' || '[1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18,19,20,21,22,23]') }}
+          && '[0]' || '[1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18,19,20,21,22,23,24]') }}
     container:
       image: debian:12
       # The tests boot systemd and kubelets, and keep their clusters' files in memory.
@@ -75,7 +75,7 @@ jobs:
         with:
           node-version: 20
       - if: matrix.shard != 0
-        run: ./check --all --shard ${{ matrix.shard }}/23
+        run: ./check --all --shard ${{ matrix.shard }}/24
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
