@@ -46,6 +46,9 @@ class Stepdown(TopicContract, unittest.TestCase):
     def pid_of(self, broker):
         return self.cluster[broker].pid()
 
+    def sidecar_pid_of(self, broker):
+        return self.cluster[broker].pid("sidecar")
+
     def page_of(self, _broker):
         return f"http://127.0.0.1:{self.cluster.get_any().admin_port}/"
 

@@ -8,8 +8,11 @@ The drivers are Stepdown (S), Apache Kafka (K) and a fake of Redpanda (R). `gate
 document is also compared with released_members.txt. tests/README.md shows how to run one state.
 """
 
+import subprocess
+
 import cluster as c
 from driver_case import DriverCase
+from ensemble import paused
 
 
 class DriverContract(DriverCase):
@@ -359,6 +362,21 @@ class TopicContract(DriverContract):
         self.until(a, ["cluster"], lambda _, v: v["queue"]["length"] == 1)
         restart.kill()
         self.until(a, ["cluster"], lambda _, v: v["queue"]["length"] == 0)
+
+    def test_a_restart_keeps_the_slot_when_its_frozen_sidecar_resumes(self):
+        a, b, _ = self.ids
+        self.hold_slot(b)
+        self.addCleanup(self.undo, a)
+        restart = self.spawn(*self.command(a, "drain", "--wait", "--restart", "--before-stop", "--deadline", "5min"),
+                             stderr=subprocess.PIPE)
+        self.until(a, ["cluster"], lambda _, v: v["queue"]["length"] == 1)
+        with paused(self.sidecar_pid_of(a)):
+            self.undo(b)
+            says_why = any(b"Waiting for the sidecar" in line for line in restart.stderr)
+        self.assertEqual(restart.wait(120), 0)
+        self.until(a, ["drain", "--status"], lambda _, s: s["state"] in ("cleared", "drained", "aborted", "idle"))
+        self.assertEqual([holder["broker"] for holder in self.cli(b, "cluster")[1]["slot_holders"]], [a])
+        self.assertTrue(says_why)
 
     def test_a_check_obeys_its_deadline(self):
         a = self.ids[0]

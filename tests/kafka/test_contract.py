@@ -42,6 +42,9 @@ class Kafka(SlotTopicContract, StockKafkaCase):
     def pid_of(self, broker):
         return self.cluster[broker].pid()
 
+    def sidecar_pid_of(self, broker):
+        return self.cluster[broker].sidecar.pid
+
     def page_of(self, broker):
         return f"http://127.0.0.1:{self.ports[broker][0]}/"
 

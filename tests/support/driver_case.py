@@ -29,7 +29,7 @@ class DriverCase(PageChecks):
     """A test case that mixes this in has three brokers with running sidecars, and partitions with three replicas and
     min.insync.replicas=2. It gives each sidecar `settings` and `listeners()`, and provides:
 
-    - `driver`, `ids`, `build`, `config_of()`, `pid_of()` and `restart_sidecars()`;
+    - `driver`, `ids`, `build`, `config_of()`, `pid_of()`, `sidecar_pid_of()` and `restart_sidecars()`;
     - `take_down()`, `bring_back()`, and `remove_controller()`, which returns a broker that still runs;
     - `add_topic()` and `page_of()`, if its rows need them.
     """

@@ -169,7 +169,15 @@ static int on_silence(struct loop *l, void *userdata)
         struct session *s = userdata;
 
         (void)l;
-        go_direct(s, "the sidecar is not responding");
+        /* A sidecar that resumes would withdraw the drain of a caller that has left, and so release the slot
+         * during the restart. Only its exit proves that it cannot, and such a caller is free to wait. */
+        if (s->request.terms.declines && !s->withdraws)
+                (void)fprintf(stderr,
+                              "%sWaiting for the sidecar, which is not responding. If you kill it, this "
+                              "command continues without it.\n",
+                              s->o->live ? "\r\033[K" : "");
+        else
+                go_direct(s, "the sidecar is not responding");
         return 0;
 }
 

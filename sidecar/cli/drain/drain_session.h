@@ -1,8 +1,8 @@
 /* One wait for a drain: by the sidecar while it is there, by ourselves when it is not (L6).
  *
  * The sidecar is asked over its socket; when it is absent, dead, silent or serves another broker, the same
- * drain id goes on in this process. Ends with a verdict in every case. Runs its own loop on the calling
- * thread. */
+ * drain id goes on in this process. A request whose terms decline waits for a silent one instead. Ends with a
+ * verdict in every case. Runs its own loop on the calling thread. */
 #pragma once
 
 #include "drain/drain_status.h"

@@ -192,6 +192,30 @@ class DrainTest(SidecarCase):
         self.assertEqual(status, 0, err)
         self.assertIn("is not responding", err)
 
+    def restart_with_a_frozen_sidecar(self):
+        self.fake(leaders=50, step=0)
+        sidecar = self.sidecar()
+        client = self.drain("--wait", "--restart", "--before-stop", "--json", "--deadline", "2min")
+        wait_until("a request", lambda: self.state()["drain_id"])
+        sidecar.send_signal(signal.SIGSTOP)
+        self.assertTrue(any("Waiting for the sidecar" in line for line in client.stderr))
+        self.state("PUT", step=10)
+        return client, sidecar
+
+    def test_a_restart_continues_alone_when_a_frozen_sidecar_is_killed(self):
+        client, sidecar = self.restart_with_a_frozen_sidecar()
+        sidecar.kill()
+        status, _, err = self.finish(client)
+        self.assertEqual(status, 0, err)
+        self.assertIn("lost the connection to the sidecar", err)
+
+    def test_a_restart_that_waits_for_a_frozen_sidecar_can_be_interrupted(self):
+        client, _ = self.restart_with_a_frozen_sidecar()
+        client.send_signal(signal.SIGINT)
+        status, out, _ = self.finish(client)
+        self.assertNotEqual(status, 0)
+        self.assertEqual(json.loads(out)["why"], "terminated")
+
     def test_who_stood_still_itself_does_not_take_the_sidecar_for_silent(self):
         self.fake(leaders=50, step=0)
         self.sidecar()
