@@ -203,9 +203,9 @@ class ThreeKindsOfUnit(ProtectCase):
 
     def test_a_roll_logs_in_as_kafkas_user_and_runs_its_commands_as_root(self):
         self.stepdown(1, "protect")
-        self.sh(1, """cd /root; umask 077; echo 1 here >hosts
-            MARK=kept stepdown roll --brokers 1 --hosts hosts --state state --host-command 'sh -c' \\
-                --between 'echo $(id -un) $MARK $(ps -o user= -C stepdown) >seen'""")
+        self.sh(1, """cd /root; umask 077; echo 1 here >hosts; echo $$ >pid
+            MARK=kept exec stepdown roll --brokers 1 --hosts hosts --state state --host-command 'sh -c' \\
+                --between 'echo $(id -un) $MARK $(ps -o user= -p $(cat pid)) >seen'""")
         self.assertEqual(self.sh(1, "cat /root/seen"), "root kept kafka")
         self.cluster.wait_in_sync()
 
