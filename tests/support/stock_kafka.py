@@ -22,6 +22,7 @@ from secure_cluster import write_properties
 CLUSTER_ID = "StepdownStockKafkaTeAA"
 SLOT_TOPIC = "__stepdown"
 JVM = ("-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
+       "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",  # a start takes less CPU time
        "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dorg.slf4j.simpleLogger.showDateTime=true",
        "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS",
        "-Dorg.slf4j.simpleLogger.log.kafka.server.KafkaRaftServer=info")
