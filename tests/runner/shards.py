@@ -15,7 +15,8 @@ def estimate_s(table):
         phases[stage.phase] += stage.jobs
     total = 0
     for phase, members in phases.items():
-        pool_s = sum(job.expected.wall_s * (1 if phase is Phase.ALONE else job.slots / SLOTS) for job in members)
+        slots = 1 if phase is Phase.ALONE else SLOTS
+        pool_s = sum(job.expected.wall_s * min(job.slots, slots) / slots for job in members)
         longest_s = max((job.expected.wall_s for job in members if job.slots), default=0)
         total += max(pool_s, longest_s, sum(job.expected.cpu_s for job in members) / CPUS)
     return total

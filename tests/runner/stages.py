@@ -255,7 +255,8 @@ def program_stages():
         Stage("sources", "the download of the bundled libraries' source", compute, CI,
               python("packages", ["test_sources"]), ()),
         Stage("clang-tidy", "static analysis of the C files", Phase.END_TO_END, CI, [in_background(tidy)]),
-        Stage("model", "the Spin models", Phase.END_TO_END, CI, model_jobs(), ()),
+        # The tests that run alone leave most of the CPU time unused.
+        Stage("model", "the Spin models", Phase.ALONE, CI, model_jobs(), ()),
         Stage("sim", "the seeded simulator", compute, CI, meson("build", "sim")),
         Stage("sim-asan", "the simulator under ASan", compute, CI, meson("build-asan", "sim"), asan),
         Stage("sim-tsan", "the simulator under TSan", compute, ALL_ONLY, meson("build-tsan", "sim"), tsan),
