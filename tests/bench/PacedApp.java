@@ -40,7 +40,7 @@ public class PacedApp {
                 producer.send(new ProducerRecord<>(topic, value, value));
                 producer.commitTransaction();
                 report("acked", value);
-                Thread.sleep(10);
+                Thread.sleep(50);
             }
         } catch (KafkaException e) {
             e.printStackTrace();
@@ -64,7 +64,7 @@ public class PacedApp {
                 producer.send(new ProducerRecord<>(topic, value, value), (metadata, e) -> {
                     report(e == null ? "acked" : "error", e == null ? value : e.toString());
                 });
-                Thread.sleep(10);
+                Thread.sleep(50);
             }
         }
     }

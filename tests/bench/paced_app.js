@@ -19,7 +19,7 @@ async function main() {
     const value = `${number++}:${Date.now()}`;
     producer.send({ topic, messages: [{ key: value, value }] })
       .then(() => report('acked', value), (error) => report('error', error.message));
-  }, 10);
+  }, 50);
 }
 
 main();

@@ -10,7 +10,7 @@ import threading
 import time
 
 CLIENT, BOOTSTRAP, TOPIC = sys.argv[1:4]
-PAUSE_S = 0.01
+PAUSE_S = 0.05
 
 
 def now_ms():
@@ -45,8 +45,9 @@ def with_confluent_kafka():
     producer = confluent_kafka.Producer(settings)
     for value in values():
         producer.produce(TOPIC, value, value, on_delivery=functools.partial(on_delivery, value))
-        producer.poll(0)
-        time.sleep(PAUSE_S)
+        next_send = time.monotonic() + PAUSE_S
+        while (remaining := next_send - time.monotonic()) > 0:
+            producer.poll(max(remaining, 0.001))
 
 
 def with_kafka_python():

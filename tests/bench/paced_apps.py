@@ -1,6 +1,6 @@
 """Eight applications, each with a default producer and a default group consumer of one client library.
 
-An application is started with CLIENT BOOTSTRAP TOPIC [tuned]. It sends "NUMBER:MILLISECONDS" every 10 ms, and prints
+An application is started with CLIENT BOOTSTRAP TOPIC [tuned]. It sends "NUMBER:MILLISECONDS" every 50 ms, and prints
 "EVENT MILLISECONDS TEXT" for each record that was `acked` or `consumed`, and for each `error` that reaches it. With
 PACED_TRACE=1 in the environment, the Go clients write their own logs to standard error.
 """
@@ -44,6 +44,13 @@ def launchers():
     }
 
 
+def prepare() -> None:
+    """Installs the applications. Call it before any JVM starts."""
+    launchers()
+    # After each restart, Kafka's optimizing compiler would take the CPU time that its requests need.
+    os.environ["JAVA_TOOL_OPTIONS"] = "-XX:TieredStopAtLevel=1"
+
+
 class App:
     def __init__(self, cluster, client, topic, tuned):
         command, env = launchers()[client]
@@ -74,8 +81,8 @@ class App:
         return self.printed()
 
     def is_current(self):
-        """Whether its latest 30 records were all sent in the last 4 seconds."""
-        latest = list(itertools.islice((e for e in reversed(self.events()) if e.kind == "consumed"), 30))
+        """Whether its latest 12 records were all sent in the last 4 seconds."""
+        latest = list(itertools.islice((e for e in reversed(self.events()) if e.kind == "consumed"), 12))
         return bool(latest) and min(map(sent_ms, latest)) > now_ms() - 4000
 
     def wait_until_current(self, timeout=120):

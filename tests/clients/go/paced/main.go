@@ -32,7 +32,7 @@ func report(event string, value []byte, err error) {
 func sendForever(send func(value []byte)) {
 	for number := 0; ; number++ {
 		send(fmt.Appendf(nil, "%d:%d", number, time.Now().UnixMilli()))
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(50 * time.Millisecond)
 	}
 }
 
