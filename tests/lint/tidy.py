@@ -21,6 +21,8 @@ sys.path.append(str(ROOT / "tests/support"))
 import result_cache
 
 TIDY, CLANG = "clang-tidy", "clang"
+# The analyzer walks a large graph on the heap, which is faster with huge pages.
+HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216"}
 
 
 def compilations(build):
@@ -45,8 +47,8 @@ class Tidy:
         self.header_filter = re.compile(self.headers)
         self.tool = result_cache.tool(TIDY)
 
-    def key(self, name):
-        """None if the inputs are unknown: the file is not in this build, or a header is missing."""
+    def inputs(self, name):
+        """None if they are unknown: the file is not in this build, or a header is missing."""
         path = ROOT / name
         if path not in self.compilations:
             return None
@@ -61,18 +63,19 @@ class Tidy:
             for file in included:
                 checked = file.is_relative_to(ROOT) and bool(self.header_filter.search(str(file)))
                 parts += [f"{str(file).removeprefix(str(ROOT))} {checked}", file]
-        return result_cache.digest(parts)
+        return parts
 
     def check(self, name):
-        key = self.key(name)
+        inputs = self.inputs(name)
+        key = inputs and result_cache.digest(inputs)
         if key and os.environ.get("STEPDOWN_REUSE") != "0" and result_cache.lookup(key):
             return "reused"
         # The analyzer does not know that a failed cmocka assertion ends the test.
         checks = ["--checks=-clang-analyzer-*"] if name.startswith("tests/unit/") else []
         command = [TIDY, "--quiet", "-p", self.build, f"--header-filter={self.headers}", "--extra-arg=-w", *checks]
-        if subprocess.call([*command, name], cwd=ROOT) != 0:
+        if subprocess.call([*command, name], cwd=ROOT, env=os.environ | HUGE_PAGES) != 0:
             return "failed"
-        if key and key == self.key(name):  # else it was edited during the check
+        if key and key == result_cache.digest(inputs):  # else it was edited during the check
             result_cache.store(key, 1)
         return "passed"
 
