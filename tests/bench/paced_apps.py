@@ -37,7 +37,7 @@ def launchers():
               {"PYTHONPATH": f"{installed}/python:{downloads.confluent_kafka()}"})
     return {
         **dict.fromkeys(("java", "java-transactional"),
-                        (["java", "-XX:TieredStopAtLevel=1", "-cp", f"{installed}/java:{jars}", "PacedApp"], {})),
+                        (["java", "-cp", f"{installed}/java:{jars}", "PacedApp"], {})),
         "kafkajs": (["node", HERE / "paced_app.js"], path | {"NODE_PATH": f"{installed}/kafkajs/node_modules"}),
         **dict.fromkeys(("confluent-kafka", "aiokafka", "kafka-python"), python),
         **dict.fromkeys(("franz-go", "sarama", "kafka-go"), ([installed / "go-paced"], {})),
