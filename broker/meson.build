@@ -36,6 +36,7 @@ broker_lib = static_library('broker', files(
         'server/state_change_log.c',
         'server/takedown.c',
         'server/turn_away.c',
+        'server/vanished_topics.c',
     ),
     include_directories: inc,
     dependencies: [base_dep, wire_dep, net_dep, client_dep, zk_dep, log_dep, replica_dep, controller_dep, api_dep, admin_dep,

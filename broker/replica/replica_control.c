@@ -40,7 +40,13 @@ static int16_t check_epochs(struct replica_manager *m, int32_t controller_id, in
                 return KAFKA_STALE_CONTROLLER_EPOCH;
         }
         m->controller_epoch = controller_epoch;
+        m->control_requests++;
         return KAFKA_NONE;
+}
+
+struct control_progress replica_manager_control_progress(const struct replica_manager *m)
+{
+        return (struct control_progress){m->controller_epoch, m->control_requests};
 }
 
 /* --- the state-change log (R52, R63) --- */
@@ -500,6 +506,23 @@ int replica_manager_delete_topic(struct replica_manager *m, const char *topic, c
         }
         replica_snapshot_free(&s);
         return log_manager_lost_logs(m->logs) ? -EIO : r;
+}
+
+int replica_manager_retain(struct replica_manager *m, const struct map *topics)
+{
+        struct replica_snapshot s;
+        int r = replica_snapshot(m, &s);
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < s.n; i++) {
+                const struct partition *p = s.items[i];
+
+                if (!map_get_str(topics, p->topic))
+                        (void)stop_one(m, &(struct stop){wire_str(p->topic), p->index, -1, false});
+        }
+        replica_snapshot_free(&s);
+        return 0;
 }
 
 /* --- UpdateMetadata --- */

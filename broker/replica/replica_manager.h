@@ -154,6 +154,13 @@ int replica_manager_set_topic_config(struct replica_manager *m, const char *topi
  * thread] */
 int replica_manager_delete_topic(struct replica_manager *m, const char *topic, const struct uuid *id)
         must_check;
+/* Stops the replicas whose topic is no key of @topics, and keeps their logs. -ENOMEM. [control thread] */
+int replica_manager_retain(struct replica_manager *m, const struct map *topics) must_check;
+struct control_progress {
+        int32_t controller_epoch; /* the highest seen, or -1 */
+        uint64_t requests;        /* rises whenever a controller's request is applied */
+};
+struct control_progress replica_manager_control_progress(const struct replica_manager *m); /* likewise */
 /* KIP-73: what may go to, and be fetched as, replicas that are not in sync of the partitions that their
  * topics' settings name, in bytes a second; INT64_MAX: any number. [any thread] */
 void replica_manager_set_throttles(struct replica_manager *m, int64_t leader_rate, int64_t follower_rate);

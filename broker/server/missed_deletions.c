@@ -6,6 +6,7 @@
 
 #include "base/no_memory.h"
 #include "base/slog.h"
+#include "server/vanished_topics.h"
 #include "zk/znode_deleted.h"
 
 #define RETRY_MS 200
@@ -150,14 +151,10 @@ static void on_orders(const struct zk_result *res, void *userdata)
 /* Only a broker with a replica gets an order, but each one lists the topic to its clients. */
 static void on_topics(const struct zk_result *res, void *userdata)
 {
-        cleanup_with(map_freep) struct map *names = map_new();
         struct round *r = userdata;
 
-        need(names);
-        for (size_t i = 0; res->r == 0 && i < res->n_children; i++)
-                need(map_put_str(names, res->children[i], r) == 0);
         if (res->r == 0 && is_current(r))
-                metadata_cache_retain(r->server->metadata, names);
+                vanished_topics_forget(r->server, res);
         on_step_done(res, r);
 }
 

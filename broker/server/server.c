@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "server/config_describe.h"
+#include "server/vanished_topics.h"
 #include "server/zk_offsets.h"
 #include "wire/create_topics.h"
 #include "wire/error.h"
@@ -190,6 +191,7 @@ static void metadata_changed(void *userdata)
         internal_hosts_notify(s->coordinators[INTERNAL_OFFSETS], -1);
         keeper_note_states(s->keeper, progress.states_version, progress.assignments_version,
                            progress.highest_leader_epoch);
+        vanished_topics_check(s);
 }
 
 static void on_disks_lost(void *userdata)

@@ -124,6 +124,7 @@ struct server {
         int64_t first_epoch, abandoned_epoch; /* see struct znode_broker */
         int64_t abandoned_before;             /* last_records_abandoned() when the last session was lost */
         _Atomic int64_t broker_epoch;         /* -1: not registered in the current session */
+        int32_t listed_controller_epoch;      /* vanished_topics.c; 0 before the first UpdateMetadata */
         bool registering;
         struct loop_timer *connect_timer; /* start-up gives up on ZooKeeper */
         struct loop_timer *retry_timer;   /* registration, or opening a session, is tried again */

@@ -1,5 +1,6 @@
 """A topic is deleted, and created again, while one of its brokers is offline."""
 
+import contextlib
 import json
 import signal
 import unittest
@@ -126,19 +127,38 @@ class VanishedTopic(ClusterCase):
     sidecars = False
     config = PATIENT
 
-    def test_its_leader_resigns_and_serves_the_same_log_when_the_znode_returns(self):
-        broker = self.cluster[self.cluster.controller().id % 3 + 1]
-        self.place("vanished", [[broker.id, self.cluster.controller().id]], min_isr=1)
+    def check_leader_resigns(self, topic, circumstances):
+        """It serves the same log when the znode returns, and other topics throughout."""
+        controller = self.cluster.controller()
+        broker, follower = (b for b in self.cluster.brokers if b is not controller)
+        for name in topic, f"{topic}-other":
+            self.place(name, [[broker.id, follower.id]], min_isr=1)
         with ZooKeeperClient(self.cluster.zookeeper, 60) as zk, Link(broker, 60) as link:
-            def write():
-                return (r := link.produce("vanished", k.batch()))["error"] == 0 and r
+            def write(name=topic):
+                return (r := link.produce(name, k.batch()))["error"] == 0 and r
 
             first = c.wait_for("it serves", write)
-            assignment = zk.get(path := "/brokers/topics/vanished")
-            delete_tree(zk, path)
+            c.wait_for("it serves the other topic", lambda: write(f"{topic}-other"))
+            assignment = zk.get(path := f"/brokers/topics/{topic}")
+            with circumstances(controller):
+                delete_tree(zk, path)
             c.wait_for("it rejects writes", lambda: not write())
+            self.assertTrue(write(f"{topic}-other"))
             zk.create(path, assignment)
             self.assertGreater(c.wait_for("it serves again", write)["base_offset"], first["base_offset"])
+
+    def test_under_a_running_controller(self):
+        self.check_leader_resigns("watched", contextlib.nullcontext)
+
+    def test_between_two_controllers(self):
+        @contextlib.contextmanager
+        def failover(controller):
+            controller.freeze()
+            yield
+            controller.kill(missed=True)
+            controller.start()
+
+        self.check_leader_resigns("unwatched", failover)
 
 
 class SurvivingSession(SessionCase):

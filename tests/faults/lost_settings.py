@@ -98,10 +98,17 @@ class SettingsFaults(StorageFaults):
 
     def erase_topic(self):
         """Its logs stay, without settings that anyone could repair."""
-        self.cluster.create_topic(topic := f"erased{next(self.kept.numbers)}", 1, self.brokers)
-        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
-            delete_tree(zk, f"/brokers/topics/{topic}")
-            zk.delete(f"/config/topics/{topic}")
+        for is_watched in True, False:
+            self.cluster.create_topic(topic := f"erased{next(self.kept.numbers)}", self.brokers, self.brokers)
+            controller = self.cluster.controller()
+            with (ZooKeeperClient(self.cluster.zookeeper, 60) as zk,
+                  contextlib.nullcontext() if is_watched else self.interrupted(controller, "running")):
+                delete_tree(zk, f"/brokers/topics/{topic}")
+                zk.delete(f"/config/topics/{topic}")
+                if not is_watched:
+                    controller.end_session()
+        self.cluster.wait_brokers(self.brokers)
+        self.cluster.wait_in_sync()
         self.expect_protected_restart()
 
     def missed_deletion(self, away):
