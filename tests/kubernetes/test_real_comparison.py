@@ -83,6 +83,10 @@ class Cell:
     def remaining(self):
         return {p["metadata"]["name"] for p in self.site.all_pods if p["metadata"]["uid"] in self.doomed}
 
+    def describe_wait(self):
+        logs = self.site.kubectl("logs", "--selector=app.kubernetes.io/name=stepdown-gate", "--prefix", "--tail=100")
+        return f"{self}: {self.remaining()} remain\n{logs.stdout}"
+
     def retry_deletion(self):
         pod = self.site.pods.get(max(NODES))
         if pod and pod["metadata"]["uid"] in self.doomed and "deletionTimestamp" not in pod["metadata"]:
@@ -144,9 +148,7 @@ class Comparison(SiteCase):
         try:
             c.wait_for("the operation has finished", lambda: not any(cell.remaining() for cell in cells), 600, 0.5)
         except c.ClusterError:
-            self.fail(
-                [(cell, cell.remaining(), cell.site.events("StopRejected")[-3:]) for cell in cells if cell.remaining()]
-            )
+            self.fail("\n".join(cell.describe_wait() for cell in cells if cell.remaining()))
 
     def check_waits(self, cell):
         """Node 0 is down, so neither of the others may stop before it is back."""
