@@ -125,6 +125,14 @@ class Site:
 
         c.wait_for("the gate is ready", lambda: [*map(is_ready, self.gates())] == [True] * 2 and reached(), 300, 0.5)
 
+    def wait_voters_known(self):
+        """A gate is ready before Kafka responds, but takes the exit `hung` only if it has seen a controller."""
+        def would_clear():
+            return (response := self.evict(f"{SET}-0", "?dryRun=All")).ok and not response.warning
+
+        self.wait_gate()
+        c.wait_for("the gate has seen a healthy cluster", would_clear, 300, 1)
+
     def restart_gate(self):
         old = {pod["metadata"]["name"] for pod in self.gates()}
         self.kubectl("delete", "pod", *old)

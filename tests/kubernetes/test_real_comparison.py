@@ -104,6 +104,7 @@ class Comparison(SiteCase):
         for cordon, work, subjects in (
             ("cordon", lambda cell: cell.site.create(), cells),
             ("uncordon", lambda cell: cell.site.install(), gated),
+            ("uncordon", lambda cell: cell.site.wait_voters_known(), gated),
             ("cordon", Cell.enter_state, cells),
             ("uncordon", Cell.give_gate_the_secret, gated),
         ):
