@@ -139,6 +139,10 @@ def freeze(host):
     host.set_safe(False)
     host.sh(f"kill -STOP {host.jvm()}")
     host.begin("restart kafka")
+    if host.protected and not host.shape.shows_reads:
+        # Silence alone is no proof, so the stop waits until a controller can fence the node.
+        host.expect_wait("--force", seconds=60)
+        host.set_safe(True)
     host.expect_progress(UNKNOWN_S)
     host.finish(starts=True)
     host.set_safe(True)

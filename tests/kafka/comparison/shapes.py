@@ -64,6 +64,7 @@ class Shape:
     files: dict  # the first is the unit or its drop-in, and ends in [Service]
     protect: list = field(default_factory=list)  # the arguments that `stepdown protect` needs
     hook_works: bool = True  # otherwise the doctor must report the sandbox
+    shows_reads: bool = True  # the kernel tells the sidecar how much the JVM has read
 
 
 def unit(*service, needs="network.target"):
@@ -83,12 +84,14 @@ SHAPES = {
                              "Restart=always", "ExecStop=-/bin/sh -c '/opt/bin/note \"as $$(id -un)\"; exit 1'",
                              "ExecStop=+/bin/sh -c '/opt/bin/note \\\n    \"as $$(id -un)\"'")),
     "init_script": Shape({f"{UNIT}.d/timeout.conf": "[Service]\n" + COMMON, INIT: INIT_SCRIPT}),
-    "root": Shape(unit(f"ExecStart={START}", "SuccessExitStatus=143", "ExecStop=/opt/bin/kafka-server-stop.sh")),
+    "root": Shape(unit(f"ExecStart={START}", "SuccessExitStatus=143", "ExecStop=/opt/bin/kafka-server-stop.sh"),
+                  shows_reads=False),
     "hardened": Shape(unit("User=kafka", f"ExecStart={START}", "Restart=on-failure", "SuccessExitStatus=143",
                            *SANDBOX)),
     "engine": Shape(unit("Type=oneshot", "RemainAfterExit=yes", "ExecStart=/bin/sh -c 'echo >/run/engine'",
                          "ExecStop=/bin/sh -c '/opt/bin/stop-and-wait $$((@TIMEOUT@ - 4))'", needs="engine.service")
-                    | {"/etc/systemd/system/engine.service": ENGINE}, ["kafka", "--properties", PROPERTIES]),
+                    | {"/etc/systemd/system/engine.service": ENGINE}, ["kafka", "--properties", PROPERTIES],
+                    shows_reads=False),
 }
 
 # Sandbox settings that let the JVM run, but can stop a hook, and whether the hook still works.
