@@ -65,7 +65,8 @@ class UnitTests(unittest.TestCase):
                     if test["suite"] == ["stepdown:unit"] and test["cmd"][0].startswith(f"/{BUILD_DIR}/")
                     and test["name"] not in NEED_A_REAL_KERNEL}
         print(in_root(root, f"""cd /{BUILD_DIR}; ninja --quiet -j1 {" ".join(programs.values())}
-            meson test --no-rebuild --num-processes=2 --timeout-multiplier=20 {" ".join(programs)}"""))
+            meson test --no-rebuild --print-errorlogs --num-processes=2 --timeout-multiplier=20 \
+                {" ".join(programs)}"""))
         # It would skip these without the instructions.
         self.assertIn("OK ] the_hardware_gives_the_published_checksums",
                       in_root(root, f"qemu-aarch64-static /{BUILD_DIR}/{programs['wire/crc32c']}"))
