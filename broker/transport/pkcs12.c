@@ -63,9 +63,10 @@ static bool derive(uint8_t purpose, struct bytes password, struct bytes salt, ui
             !append_blocks(&in, password))
                 return false;
         for (size_t done = 0; done < len; done += SHA1_BYTES) {
-                for (uint32_t i = 0; i < iterations; i++)
-                        if (gnutls_hash_fast(GNUTLS_DIG_SHA1, i == 0 ? in.data : hash,
-                                             i == 0 ? in.len : SHA1_BYTES, hash) < 0)
+                if (gnutls_hash_fast(GNUTLS_DIG_SHA1, in.data, in.len, hash) < 0)
+                        return false;
+                for (uint32_t i = 1; i < iterations; i++)
+                        if (gnutls_hash_fast(GNUTLS_DIG_SHA1, hash, sizeof(hash), hash) < 0)
                                 return false;
                 memcpy(out + done, hash, MIN(len - done, sizeof(hash)));
                 /* Each block after the first grows by the repeated hash plus one. */
