@@ -89,6 +89,14 @@ class Check(Base):
             self.assertEqual(self.check(lonely, "--ignore-rf1", "--strict")[0], SAFE)
             self.delete_topic("lonely")
 
+    def test_a_minimum_above_the_replication_factor_is_too_few_replicas(self):
+        self.place("capped", [[1, 2]], min_isr=3)
+        self.addCleanup(self.delete_topic, "capped")
+        for broker in 1, 2:
+            status, v = self.check(broker)
+            self.assertEqual((status, v["too_few_replicas"]), (RISK, 1))
+            self.assertFalse(v["risks"]["below_min_isr"]["list"][0]["already"])
+
     def test_another_drain_is_named_and_the_estimate_is_measured(self):
         self.cluster.create_topic("measured", 60, 3)
         self.drain(2, drain_id="measure-1", reason="measure")
