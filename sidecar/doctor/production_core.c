@@ -1,16 +1,28 @@
 #include "doctor/production_core.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #define ENSEMBLE_MIN 3 /* the smallest whose majority survives the loss of a server */
+#define RACKS_MIN    3 /* with fewer, one rack holds two of three replicas */
 
 static bool is_set(const char *text)
 {
         return text && text[0];
 }
 
+static bool is_first_of_rack(const struct doc_member *brokers, size_t index)
+{
+        for (size_t i = 0; i < index; i++)
+                if (strcmp(brokers[i].rack, brokers[index].rack) == 0)
+                        return false;
+        return true;
+}
+
 static void judge_racks(const struct cluster_doc *cluster, struct findings *f)
 {
+        int racks = 0;
+
         for (size_t i = 0; i < cluster->brokers.n; i++) {
                 const struct doc_member *broker = &cluster->brokers.items[i];
 
@@ -22,7 +34,13 @@ static void judge_racks(const struct cluster_doc *cluster, struct findings *f)
                                      broker->id);
                         return;
                 }
+                racks += is_first_of_rack(cluster->brokers.items, i);
         }
+        if (racks < RACKS_MIN)
+                findings_add(f, "racks", FINDING_WARNING,
+                             "run brokers in three racks, each with its real broker.rack",
+                             "the running brokers are in fewer than three racks, so the loss of one rack may "
+                             "stop writes");
 }
 
 static void judge_ensemble(const char *connect, struct findings *f)
