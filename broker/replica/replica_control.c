@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "replica/backlog.h"
+#include "replica/erased_replicas.h"
 #include "replica/last_records.h"
 #include "wire/error.h"
 #include "wire/internal_topics.h"
@@ -234,6 +235,9 @@ static void report_log(struct replica_manager *m, struct partition *p, const str
         partition_report_log(p, &o->response->log);
         o->response->log.integrity =
                 (int8_t)log_manager_integrity(m->logs, p->topic, p->index, o->state->in_sync_epoch);
+        /* A restored partition state may count it as in sync although it was not. */
+        if (p->is_erased && o->response->log.integrity == LOG_INTACT)
+                o->response->log.integrity = LOG_UNVERIFIED;
         o->response->log_leader_epoch = o->assignment.leader_epoch;
 }
 
@@ -276,7 +280,9 @@ static int16_t carry_out(struct replica_manager *m, const struct order *o)
         metadata_cache_lead(m->metadata, o->topic, o->index, o->assignment.leader,
                             o->assignment.leader_epoch);
         replica_set_aside_foreign(m, p, &o->assignment);
+        erased_replica_prepare(p, &o->assignment);
         error = partition_apply(p, &o->assignment, clock_mono_ms(), &outcome, &old, &e);
+        error = erased_replica_settle(p, &o->assignment, error);
         /* In this order, because the verifier records damage before it clears the other flag. */
         o->response->unverified = atomic_load(&p->unverified);
         o->response->damaged = atomic_load(&p->damaged);
@@ -508,23 +514,6 @@ int replica_manager_delete_topic(struct replica_manager *m, const char *topic, c
         return log_manager_lost_logs(m->logs) ? -EIO : r;
 }
 
-int replica_manager_retain(struct replica_manager *m, const struct map *topics)
-{
-        struct replica_snapshot s;
-        int r = replica_snapshot(m, &s);
-
-        if (r < 0)
-                return r;
-        for (size_t i = 0; i < s.n; i++) {
-                const struct partition *p = s.items[i];
-
-                if (!map_get_str(topics, p->topic))
-                        (void)stop_one(m, &(struct stop){wire_str(p->topic), p->index, -1, false});
-        }
-        replica_snapshot_free(&s);
-        return 0;
-}
-
 /* --- UpdateMetadata --- */
 
 static void say_metadata(struct replica_manager *m, const struct update_metadata_request *req,
@@ -565,19 +554,6 @@ static void drop_stray(struct replica_manager *m, const struct update_metadata_r
                     SL_STR("code", kafka_error_name(error)));
 }
 
-/* No StopReplica follows if another program has removed the topic from ZooKeeper. Its leader would keep
- * accepting writes, and no drain could move it. The log stays. */
-static void stop_deleted(struct replica_manager *m, const struct update_metadata_request_topic_state *t,
-                         const struct update_metadata_request_partition_state *s)
-{
-        cleanup_with(partition_unrefp) struct partition *p =
-                s->leader == LEADER_DELETED ? replica_find(m, t->topic_name, s->partition_index) : NULL;
-
-        /* A new topic may have the same name already. */
-        if (p && uuid_equal(&p->topic_id, &t->topic_id))
-                (void)stop_one(m, &(struct stop){t->topic_name, s->partition_index, -1, false});
-}
-
 /* A follower receives no LeaderAndIsr when its leader changes the ISR. */
 static void note_isr(struct replica_manager *m, struct wire_str topic,
                      const struct update_metadata_request_partition_state *s)
@@ -600,7 +576,7 @@ int replica_manager_update_metadata(struct replica_manager *m, const struct upda
         ret->error_code = check_epochs(m, req->controller_id, req->controller_epoch, req->broker_epoch);
         if (ret->error_code != KAFKA_NONE)
                 return 0;
-        r = metadata_cache_apply(m->metadata, req, version);
+        r = erased_replicas_stop(m, req) ?: metadata_cache_apply(m->metadata, req, version);
         if (r < 0)
                 return r;
         r = last_records_update(m, req->cluster_stops, &ret->uncopied_records);
@@ -622,7 +598,6 @@ int replica_manager_update_metadata(struct replica_manager *m, const struct upda
                 for (int32_t j = 0; j < t->partition_states.n; j++) {
                         say_metadata(m, req, t->topic_name, &t->partition_states.items[j]);
                         drop_stray(m, t, &t->partition_states.items[j]);
-                        stop_deleted(m, t, &t->partition_states.items[j]);
                         note_isr(m, t->topic_name, &t->partition_states.items[j]);
                 }
         }

@@ -1,6 +1,5 @@
 """A topic is deleted, and created again, while one of its brokers is offline."""
 
-import contextlib
 import json
 import signal
 import unittest
@@ -9,7 +8,6 @@ import cluster as c
 import kafka_wire as k
 from harness import PATIENT, ClusterCase
 from kafka_link import Link
-from shared_zookeeper import delete_tree
 from tcp_proxy import PASS
 from test_sessions import NOT_LEADER, SessionCase
 from zk_client import ZooKeeperClient
@@ -119,46 +117,6 @@ class CutOff(SessionCase):
                 c.wait_for("it reports that", lambda b=broker: (b.try_get("/v1/broker") or {}).get("fenced"))
                 self.proxies[broker.id].set(PASS)
                 c.wait_for("it serves again", lambda: write() == 0)
-
-
-class VanishedTopic(ClusterCase):
-    """Another program removes the topic's znodes, so no broker is told to delete it."""
-
-    sidecars = False
-    config = PATIENT
-
-    def check_leader_resigns(self, topic, circumstances):
-        """It serves the same log when the znode returns, and other topics throughout."""
-        controller = self.cluster.controller()
-        broker, follower = (b for b in self.cluster.brokers if b is not controller)
-        for name in topic, f"{topic}-other":
-            self.place(name, [[broker.id, follower.id]], min_isr=1)
-        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk, Link(broker, 60) as link:
-            def write(name=topic):
-                return (r := link.produce(name, k.batch()))["error"] == 0 and r
-
-            first = c.wait_for("it serves", write)
-            c.wait_for("it serves the other topic", lambda: write(f"{topic}-other"))
-            assignment = zk.get(path := f"/brokers/topics/{topic}")
-            with circumstances(controller):
-                delete_tree(zk, path)
-            c.wait_for("it rejects writes", lambda: not write())
-            self.assertTrue(write(f"{topic}-other"))
-            zk.create(path, assignment)
-            self.assertGreater(c.wait_for("it serves again", write)["base_offset"], first["base_offset"])
-
-    def test_under_a_running_controller(self):
-        self.check_leader_resigns("watched", contextlib.nullcontext)
-
-    def test_between_two_controllers(self):
-        @contextlib.contextmanager
-        def failover(controller):
-            controller.freeze()
-            yield
-            controller.kill(missed=True)
-            controller.start()
-
-        self.check_leader_resigns("unwatched", failover)
 
 
 class SurvivingSession(SessionCase):

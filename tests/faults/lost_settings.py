@@ -97,7 +97,7 @@ class SettingsFaults(StorageFaults):
         self.expect_protected_restart()
 
     def erase_topic(self):
-        """Its logs stay, without settings that anyone could repair."""
+        """Its logs stay, without settings that anyone could repair. Another topic's znode is put back."""
         for is_watched in True, False:
             self.cluster.create_topic(topic := f"erased{next(self.kept.numbers)}", self.brokers, self.brokers)
             controller = self.cluster.controller()
@@ -110,6 +110,20 @@ class SettingsFaults(StorageFaults):
         self.cluster.wait_brokers(self.brokers)
         self.cluster.wait_in_sync()
         self.expect_protected_restart()
+        self.restore_topic(self.kept)
+
+    def restore_topic(self, ledger):
+        """Without its partition state, so the epochs begin again."""
+        self.cluster.wait_in_sync()
+        ledger.verify()
+        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+            assignment = zk.get(path := f"/brokers/topics/{ledger.topic}")
+            delete_tree(zk, path)
+            c.wait_for("the topic has vanished", lambda: not self.cluster.partitions(ledger.topic), 60, POLL_S)
+            self.rename_in_history(ledger.topic)
+            zk.create(path, assignment)
+        c.wait_for("the topic is back", lambda: self.cluster.partitions(ledger.topic), 60, POLL_S)
+        ledger.put(b"restored", ledger.unique(b"restored"))
 
     def missed_deletion(self, away):
         (broker,) = self.choose("one")

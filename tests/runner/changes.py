@@ -63,6 +63,7 @@ COVERAGE = {
     "broker/zk/zk_barrier.c broker/mirror/* broker/config/layered* broker/*topic_settings.c":
         cluster("paused_zookeeper unknown_settings"),
     "broker/*deletion_orders* broker/server/missed_deletions*": cluster("missed_deletion"),
+    "broker/server/vanished_topics* broker/replica/erased_replicas*": cluster("erased_topics"),
     "broker/api/forward* broker/api/relay* broker/api/metadata.c broker/replica/*fetch* broker/replica/read_replica*":
         cluster("forwarding follower_reads"),
     "broker/group/*": ["sim", "clients-debian", *unit("group/* fuzz/group"), *cluster("groups groups_cli")],

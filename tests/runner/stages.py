@@ -383,7 +383,8 @@ def long_stages():
     return [
         stage("cluster-tsan", "a cluster under TSan",
               python("cluster", ["test_drain", "test_securing", "test_transactions", "test_page_cache",
-                                 "test_unknown_settings", "test_missed_deletion", "test_failover_clients"],
+                                 "test_unknown_settings", "test_missed_deletion", "test_erased_topics",
+                                 "test_failover_clients"],
                      directory="build-tsan", env=sanitized), "build-tsan"),
         stage("peers", "every other test with Apache Kafka 3.9",
               slow(python("peers", without=["test_kafka_peer"], in_memory=False)), "fetch-kafka"),

@@ -6,6 +6,7 @@
 
 #include "base/slog.h"
 #include "controller/engine/controller_internal.h"
+#include "wire/error.h"
 #include "wire/leader_and_isr.h"
 
 #define SERIES_MAX 100 /* bounds the metric's cardinality when a whole cluster waits */
@@ -64,11 +65,25 @@ void recovery_on_state_written(struct ctx_partition *p, const struct election_re
                              SL_INT("leader", p->leader), SL_STR("kind", election_kind_name(result->kind)));
 }
 
+/* The state was restored from an older copy (replica/erased_replicas.h), so no member of its ISR may lead
+ * before the logs have been compared. */
+static void distrust_isr(struct controller *c, struct ctx_partition *p)
+{
+        for (uint16_t i = 0; i < p->n_slots; i++) {
+                p->slots[i].bounced = true;
+                p->slots[i].in_sync_epoch = 0;
+        }
+        p->bounces++;
+        writer_mark(c, p, WRITER_URGENT);
+}
+
 void recovery_on_report(struct controller *c, struct ctx_partition *p, struct ctx_slot *slot,
                         const struct leader_and_isr_response_partition_error *response)
 {
         const struct log_report *log = &response->log;
 
+        if (response->error_code == KAFKA_FENCED_LEADER_EPOCH && p->leader >= 0)
+                distrust_isr(c, p);
         if (log->integrity <= LOG_UNREPORTED || log->integrity >= N_LOG_INTEGRITIES ||
             log->last_epoch >= ZNODE_MAX_EPOCH || p->leader >= 0 ||
             response->log_leader_epoch != p->leader_epoch)

@@ -316,8 +316,10 @@ static void on_refused(struct sender *s, const struct ctx_partition *p, int16_t 
 static const char *whereabouts(const struct ctx_slot *slot)
 {
         if (slot->lai_error == KAFKA_INCONSISTENT_TOPIC_ID)
-                return "a broker has data of a deleted topic with this name: move it out of log.dirs and "
-                       "restart the broker";
+                return "a broker's log has another topic ID. If the topic was created again, move that log "
+                       "out of "
+                       "log.dirs and restart the broker; otherwise set topic_id in the topic's znode to the "
+                       "ID in partition.metadata";
         return slot->dir_offline ? "a replica's log directory is offline"
                                  : "an offline replica is back online";
 }

@@ -1,0 +1,124 @@
+"""Another program removes, replaces or restores a topic's znodes, so no broker is told to delete the topic."""
+
+import contextlib
+import json
+import signal
+import unittest
+
+import cluster as c
+import kafka_wire as k
+from harness import PATIENT, ClusterCase
+from kafka_link import Link
+from shared_zookeeper import delete_tree
+from zk_client import ZooKeeperClient
+
+
+class ErasedTopics(ClusterCase):
+    sidecars = False
+    config = PATIENT
+
+    def setUp(self):
+        self.zk = self.enterContext(ZooKeeperClient(self.cluster.zookeeper, 60))
+        self.controller = self.cluster.controller()
+        self.replicas = [b for b in self.cluster.brokers if b is not self.controller]
+        self.topic = self.id().rpartition(".")[2]
+        self.path, self.acked = f"/brokers/topics/{self.topic}", 0
+        for name in self.topic, f"{self.topic}-other":
+            self.place(name, [[b.id for b in self.replicas]] * 2, min_isr=1)
+            c.wait_for("it is served", lambda name=name: self.write(name))
+        self.assignment = self.zk.get(self.path)
+
+    def write(self, topic=None):
+        """Whether a replica accepts a record. Its offset must show that the earlier ones are still there."""
+        topic = topic or self.topic
+        for broker in self.replicas:
+            with contextlib.suppress(ConnectionRefusedError), Link(broker, 60) as link:
+                if (r := link.produce(topic, k.batch(), acks=-1, partition=1))["error"] != 0:
+                    continue
+                if topic == self.topic:
+                    self.assertGreaterEqual(r["base_offset"], self.acked)
+                    self.acked = r["base_offset"] + 1
+                return True
+        return False
+
+    def wait_stopped(self):
+        c.wait_for("it rejects writes", lambda: not self.write())
+        c.wait_for("the other topic is served", lambda: self.write(f"{self.topic}-other"))
+
+    def wait_served(self):
+        c.wait_for("it is served again", self.write)
+        self.cluster.wait_in_sync()
+
+    def copy(self, path):
+        return [(path, self.zk.get(path) or b""),
+                *(znode for child in self.zk.children(path) for znode in self.copy(f"{path}/{child}"))]
+
+    def erase(self):
+        delete_tree(self.zk, self.path)
+        self.wait_stopped()
+
+    def restore(self, znodes):
+        self.controller.freeze()  # or it would create the states first
+        for path, data in znodes:
+            self.zk.create(path, data)
+        self.controller.signal(signal.SIGCONT)
+        self.wait_served()
+
+    def change_leader(self):
+        """The first replica stays offline, and misses a record."""
+        self.replicas[0].stop()
+        c.wait_for("the second replica leads", self.write)
+
+    @contextlib.contextmanager
+    def failover(self):
+        self.controller.freeze()
+        yield
+        self.controller.kill(missed=True)
+        self.controller.start()
+
+    def test_erased_between_two_controllers(self):
+        with self.failover():
+            delete_tree(self.zk, self.path)
+        self.wait_stopped()
+        self.zk.create(self.path, self.assignment)
+        self.wait_served()
+
+    def test_restored_with_its_first_states(self):
+        znodes = self.copy(self.path)
+        self.erase()
+        self.restore(znodes)
+
+    def test_restored_after_a_leader_change(self):
+        old = self.copy(self.path)
+        self.change_leader()
+        self.replicas[0].start()
+        self.wait_served()
+        for znodes in self.copy(self.path), old, old[:1]:
+            self.erase()
+            self.restore(znodes)
+
+    def test_restored_with_a_leader_that_lacks_records(self):
+        self.change_leader()
+        self.erase()
+        self.replicas[0].start()
+        self.restore([(self.path, self.assignment)])
+
+    def test_replaced_by_a_smaller_topic_between_two_controllers(self):
+        with self.failover():
+            delete_tree(self.zk, self.path)
+            self.zk.create(self.path, json.dumps({"version": 1, "partitions": {"0": [self.controller.id]}}).encode())
+        self.wait_stopped()
+
+    def test_a_lost_topic_id_is_written_back(self):
+        """KAFKA-14190"""
+        partitions = json.loads(self.assignment)["partitions"]
+        with self.failover():
+            self.zk.set(self.path, json.dumps({"version": 1, "partitions": partitions}).encode())
+        self.wait_stopped()
+        c.wait_for("the way out is logged", lambda: "set topic_id" in self.cluster.controller().log)
+        self.zk.set(self.path, self.assignment)
+        self.wait_served()
+
+
+if __name__ == "__main__":
+    unittest.main()
