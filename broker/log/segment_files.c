@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "log/log_damage_internal.h"
 #include "log/segment_verify.h"
 #include "log/txn_index.h"
 
@@ -87,7 +88,7 @@ static int load_index_tails(struct segment *s, int64_t *ret_position, int64_t *r
         if (r < 0 && r != -ENOENT)
                 return r;
         /* An offset index without a time index: they are not of this log, or one was removed. */
-        if ((position >= s->size && position > 0) || (offset >= 0 && time_offset < 0))
+        if (position < 0 || (position >= s->size && position > 0) || (offset >= 0 && time_offset < 0))
                 return -EBADMSG;
         *ret_position = position;
         *ret_last_offset = offset < 0 ? -1 : s->base_offset + offset;
@@ -161,7 +162,7 @@ static int reload_maxima(struct segment *s)
                 r = read_first_timestamp(s);
         if (r == 0)
                 r = note_from(s, position, &end_offset);
-        return r == -EBADMSG ? segment_rebuild_indexes(s, &end_offset) : r;
+        return r == -EBADMSG || r == -ENODATA ? segment_rebuild_indexes(s, &end_offset) : r;
 }
 
 /* Drop the entries of @offset and behind. */
@@ -282,6 +283,11 @@ int segment_truncate(struct segment *s, int64_t position, int64_t offset)
                 return segment_reset_indexes(s); /* KAFKA-6492: an emptied segment has empty indexes */
         r = truncate_indexes(s, offset);
         r = r < 0 ? segment_rebuild_indexes(s, &end_offset) : reload_maxima(s);
+        /* The cut has succeeded. Damage before it can be repaired, but only while the log stays online. */
+        if (r == -EBADMSG || r == -ENODATA) {
+                log_note_read_error(s, s->base_offset, r);
+                return 0;
+        }
         return r == -ENOSPC ? 0 : r; /* they are in memory, and written when there is room */
 }
 

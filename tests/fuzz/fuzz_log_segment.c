@@ -3,6 +3,7 @@
  * and in order. */
 #include "fuzz.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -19,14 +20,13 @@ static char dir[64];
 
 static void remove_dir(void)
 {
-        static const char *const names[] = {"00000000000000000000.log", "00000000000000000000.index",
-                                            "00000000000000000000.timeindex", "leader-epoch-checkpoint"};
-        char path[256];
+        DIR *d = opendir(dir);
 
-        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-                (void)snprintf(path, sizeof(path), "%s/%s", dir, names[i]);
-                (void)unlink(path); /* perhaps not there */
-        }
+        if (!d)
+                return;
+        for (const struct dirent *e; (e = readdir(d));)
+                (void)unlinkat(dirfd(d), e->d_name, 0); /* fails for . and .. */
+        (void)closedir(d);
         (void)rmdir(dir);
 }
 
@@ -77,7 +77,7 @@ static void open_and_read(bool clean)
         FUZZ_CHECK(partition_log_open(dir, &c, 0, clean, &l) == 0);
         read_all(l, !clean);
         r = partition_log_truncate_to(l, partition_log_end_offset(l) / 2);
-        FUZZ_CHECK(r == 0 || (clean && r == -EIO)); /* damage in the middle, which nobody had looked at */
+        FUZZ_CHECK(r == 0);
         read_all(l, !clean);
         partition_log_unref(l);
 }
