@@ -44,12 +44,38 @@ static struct drain_status sample(void)
 static void a_status_survives_json(void **state)
 {
         struct drain_status s = sample(), back;
-        json_t *o = drain_status_to_json(&s);
+        json_t *o = drain_status_to_json(&s), *again;
 
         (void)state;
         assert_non_null(o);
         assert_int_equal(drain_status_from_json(o, &back), 0);
-        assert_memory_equal(&s, &back, sizeof(s));
+        /* The padding may differ, so the members are compared. */
+        assert_string_equal(back.drain_id, s.drain_id);
+        assert_string_equal(back.reason, s.reason);
+        assert_string_equal(back.requested_by, s.requested_by);
+        assert_string_equal(back.message, s.message);
+        assert_string_equal(back.blocked[0].topic, s.blocked[0].topic);
+        assert_string_equal(back.blocked[0].reason, s.blocked[0].reason);
+        assert_int_equal(back.broker, s.broker);
+        assert_int_equal(back.controller, s.controller);
+        assert_int_equal(back.epoch, s.epoch);
+        assert_int_equal(back.state, s.state);
+        assert_int_equal(back.why, s.why);
+        assert_int_equal(back.remaining, s.remaining);
+        assert_int_equal(back.initial, s.initial);
+        assert_int_equal(back.leaders, s.leaders);
+        assert_int_equal(back.moved, s.moved);
+        assert_int_equal(back.blocked_total, s.blocked_total);
+        assert_int_equal(back.rate_milli, s.rate_milli);
+        assert_int_equal(back.elapsed_ms, s.elapsed_ms);
+        assert_int_equal(back.deadline_in_ms, s.deadline_in_ms);
+        assert_int_equal(back.started_real_ms, s.started_real_ms);
+        assert_int_equal(back.may_extend, s.may_extend);
+        assert_int_equal(back.n_blocked, s.n_blocked);
+        assert_int_equal(back.blocked[0].partition, s.blocked[0].partition);
+        again = drain_status_to_json(&back);
+        assert_true(json_equal(o, again));
+        json_decref(again);
         json_decref(o);
 }
 

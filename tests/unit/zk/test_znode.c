@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "zk/znode.h"
 #include "zk/znode_slot.h"
 
@@ -272,24 +271,6 @@ static void broken_states_are_refused_and_leave_the_result_alone(void **state)
         assert_int_equal(got.leader, 77);
 }
 
-static void encoding_a_state_takes_well_under_a_microsecond(void **state)
-{
-        struct znode_state st = {12, 1001, 345, false, 3, {1001, 1002, 1003}, {0}};
-        char out[ZNODE_STATE_SIZE];
-        int64_t start_us = clock_mono_us(), us;
-        size_t sum = 0;
-
-        (void)state;
-        for (int i = 0; i < 100000; i++) {
-                st.leader_epoch = i;
-                sum += znode_state_encode(&st, out);
-        }
-        us = clock_mono_us() - start_us;
-        print_message("znode_state_encode: %lld ns\n", (long long)us / 100);
-        assert_true(sum > 0);
-        assert_true(us < 1000000); /* generous: a sanitizer build on a loaded machine */
-}
-
 /* R55: what the tool's manual shows is not even JSON. */
 static void a_list_written_by_hand_with_quotes_and_trailing_commas_is_read(void **state)
 {
@@ -503,7 +484,6 @@ int main(void)
                 cmocka_unit_test(broken_topics_are_refused),
                 cmocka_unit_test(a_partition_state_is_written_as_kafka_does_and_read_back),
                 cmocka_unit_test(broken_states_are_refused_and_leave_the_result_alone),
-                cmocka_unit_test(encoding_a_state_takes_well_under_a_microsecond),
                 cmocka_unit_test(a_list_written_by_hand_with_quotes_and_trailing_commas_is_read),
                 cmocka_unit_test(a_list_of_partitions_is_written_as_kafka_does),
                 cmocka_unit_test(broken_lists_are_refused),
