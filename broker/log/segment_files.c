@@ -60,7 +60,8 @@ static int read_first_timestamp(struct segment *s)
                 s->first_timestamp = b.max_timestamp;
                 pthread_mutex_unlock(&s->lock);
         }
-        return MIN(r, 0);
+        /* Only a roll needs this time. Failing here would make recovery cut all the batches that follow. */
+        return r == -EBADMSG || r == -ENODATA ? 0 : MIN(r, 0);
 }
 
 /* The last entries of both indexes into *ret_position and the maxima. */

@@ -59,6 +59,30 @@ static void a_log_is_the_same_after_a_clean_reopen(void **state)
         partition_log_free(l);
 }
 
+static void a_corrupt_first_header_costs_none_of_the_synced_batches(void **state)
+{
+        struct log_config c = small_config();
+        struct partition_log *l;
+        FILE *file;
+
+        c.segment_bytes = 1 << 20;
+        l = open_log(tmpdir_path(state, "t-0"), &c, 0, false);
+        append_many(l, 200, (struct made){.n_records = 2, .timestamp_ms = 1000}, 0);
+        assert_int_equal(partition_log_flush(l), 0);
+        partition_log_free(l);
+        file = fopen(tmpdir_path(state, "t-0/00000000000000000000.log"), "r+e");
+        assert_non_null(file);
+        assert_int_equal(fseek(file, 16, SEEK_SET), 0); /* the magic byte */
+        assert_int_equal(fputc(7, file), 7);
+        assert_int_equal(fclose(file), 0);
+
+        for (int clean = 1; clean >= 0; clean--) {
+                l = open_log(tmpdir_path(state, "t-0"), &c, 400, clean);
+                assert_int_equal(partition_log_end_offset(l), 400);
+                partition_log_free(l);
+        }
+}
+
 /* A message as brokers before Apache Kafka 0.11 wrote them, and later ones keep them. */
 static size_t make_old_message(uint8_t out[64])
 {
@@ -546,6 +570,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, quiet_setup, tmpdir_teardown)
                 T(a_log_is_the_same_after_a_clean_reopen),
+                T(a_corrupt_first_header_costs_none_of_the_synced_batches),
                 T(a_log_of_before_the_present_format_is_refused_and_not_cut),
                 T(every_cut_of_the_tail_gives_back_every_whole_batch_before_it),
                 T(every_damaged_byte_cuts_the_log_before_its_batch),
