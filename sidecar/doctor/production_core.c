@@ -38,7 +38,7 @@ static void judge_racks(const struct cluster_doc *cluster, struct findings *f)
         }
         if (racks < RACKS_MIN)
                 findings_add(f, "racks", FINDING_WARNING,
-                             "run brokers in three racks, each with its real broker.rack",
+                             "start any offline brokers, and spread the brokers across three racks",
                              "the running brokers are in fewer than three racks, so the loss of one rack may "
                              "stop writes");
 }
