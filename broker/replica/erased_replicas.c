@@ -76,17 +76,33 @@ int erased_replicas_stop(struct replica_manager *m, const struct update_metadata
         return r;
 }
 
-void erased_replica_prepare(struct partition *p, const struct partition_assignment *a)
+/* A new partition has no earlier leaders, so this one was erased, even if this process never saw that. */
+static void fence_if_used(struct partition *p, const struct partition_assignment *a)
 {
-        /* Without a leader no log can change, and the recovery chooses an epoch above those in the logs. */
-        if (!p->is_erased || a->leader >= 0 || !has_id(p, &a->topic_id))
-                return;
         pthread_mutex_lock(&p->lock);
-        if (p->role == REPLICA_NONE) {
-                p->leader_epoch = p->partition_epoch = -1;
-                p->unclean_epoch = 0;
+        int32_t known = MAX(p->leader_epoch, p->log ? partition_log_latest_epoch(p->log) : -1);
+
+        if (known > a->leader_epoch) {
+                p->is_erased = true;
+                if (p->role == REPLICA_NONE)
+                        p->leader_epoch = known;
         }
         pthread_mutex_unlock(&p->lock);
+}
+
+void erased_replica_prepare(struct partition *p, const struct partition_assignment *a, bool is_new)
+{
+        if (uuid_is_zero(&a->topic_id) || !has_id(p, &a->topic_id))
+                return;
+        if (is_new)
+                fence_if_used(p, a);
+        /* Without a leader no log can change, and the recovery chooses an epoch above those in the logs. */
+        if (p->is_erased && a->leader < 0 && partition_stop(p, -1) == KAFKA_NONE) {
+                pthread_mutex_lock(&p->lock);
+                p->leader_epoch = p->partition_epoch = -1;
+                p->unclean_epoch = 0;
+                pthread_mutex_unlock(&p->lock);
+        }
 }
 
 int16_t erased_replica_settle(struct partition *p, const struct partition_assignment *a, int16_t error)

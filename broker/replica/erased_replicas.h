@@ -13,5 +13,5 @@
 int erased_replicas_stop(struct replica_manager *m, const struct update_metadata_request *req) must_check;
 
 /* Around partition_apply(). The second takes its result, and returns the error for the controller. */
-void erased_replica_prepare(struct partition *p, const struct partition_assignment *a);
+void erased_replica_prepare(struct partition *p, const struct partition_assignment *a, bool is_new);
 int16_t erased_replica_settle(struct partition *p, const struct partition_assignment *a, int16_t error);

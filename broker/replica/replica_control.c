@@ -280,7 +280,7 @@ static int16_t carry_out(struct replica_manager *m, const struct order *o)
         metadata_cache_lead(m->metadata, o->topic, o->index, o->assignment.leader,
                             o->assignment.leader_epoch);
         replica_set_aside_foreign(m, p, &o->assignment);
-        erased_replica_prepare(p, &o->assignment);
+        erased_replica_prepare(p, &o->assignment, o->is_new);
         error = partition_apply(p, &o->assignment, clock_mono_ms(), &outcome, &old, &e);
         error = erased_replica_settle(p, &o->assignment, error);
         /* In this order, because the verifier records damage before it clears the other flag. */
@@ -542,6 +542,9 @@ static void drop_stray(struct replica_manager *m, const struct update_metadata_r
         if (ids_contain(s->replicas.items, s->replicas.n, m->options.broker_id))
                 return;
         p = s->leader >= 0 ? replica_find(m, t->topic_name, s->partition_index) : NULL;
+        /* The assignment was written by hand and nothing was copied, so this log may be the only one. */
+        if (p && p->is_erased)
+                return;
         /* A broker without a session misses its StopReplica, too. It would follow for ever and never be in
          * sync. */
         if (p && partition_follows_before(p, s->leader_epoch))

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 import signal
 import unittest
 
@@ -49,9 +50,19 @@ class ErasedTopics(ClusterCase):
         c.wait_for("it is served again", self.write)
         self.cluster.wait_in_sync()
 
+    def wait_leaders(self, leaders):
+        def knows(broker):
+            with Link(broker, 60) as link:
+                return [p["leader"] for p in link.metadata([self.topic])["topics"][0]["partitions"]] == leaders
+
+        c.wait_for(f"the replicas know the leaders {leaders}", lambda: all(map(knows, self.replicas)))
+
     def copy(self, path):
         return [(path, self.zk.get(path) or b""),
                 *(znode for child in self.zk.children(path) for znode in self.copy(f"{path}/{child}"))]
+
+    def without_id(self):
+        return json.dumps({"version": 1, "partitions": json.loads(self.assignment)["partitions"]}).encode()
 
     def erase(self):
         delete_tree(self.zk, self.path)
@@ -103,6 +114,50 @@ class ErasedTopics(ClusterCase):
         self.replicas[0].start()
         self.restore([(self.path, self.assignment)])
 
+    def test_restored_after_all_replicas_have_restarted(self):
+        self.change_leader()
+        self.erase()
+        self.replicas[1].kill(missed=True)
+        for broker in self.replicas:
+            broker.start()
+        self.restore([(self.path, self.assignment)])
+
+    def test_restored_before_any_broker_has_noticed(self):
+        self.change_leader()
+        self.replicas[0].start()
+        self.wait_served()
+        with self.failover():
+            delete_tree(self.zk, self.path)
+            self.zk.create(self.path, self.assignment)
+        c.wait_for("the logs are compared", lambda: re.search(
+            f"partition-recovered-unclean.*{self.topic}", self.cluster.controller().log))
+        self.wait_served()
+
+    def test_only_the_partition_states_are_erased(self):
+        delete_tree(self.zk, f"{self.path}/partitions")
+        self.change_leader()
+        self.replicas[0].start()
+        self.wait_served()
+
+    def test_a_wrong_assignment_deletes_no_log(self):
+        self.erase()
+        wrong = json.loads(self.assignment) | {"partitions": {p: [self.controller.id] for p in "01"}}
+        self.zk.create(self.path, json.dumps(wrong).encode())
+        self.wait_leaders([self.controller.id] * 2)
+        delete_tree(self.zk, self.path)
+        self.wait_leaders([])
+        self.restore([(self.path, self.assignment)])
+
+    def test_the_states_of_a_replacement_elect_no_stale_replica(self):
+        self.change_leader()
+        self.erase()
+        self.replicas[0].start()
+        self.cluster.wait_in_sync()
+        self.zk.create(self.path, self.without_id())
+        self.wait_leaders([-1, -1])
+        self.zk.set(self.path, self.assignment)
+        self.wait_served()
+
     def test_replaced_by_a_smaller_topic_between_two_controllers(self):
         with self.failover():
             delete_tree(self.zk, self.path)
@@ -111,9 +166,8 @@ class ErasedTopics(ClusterCase):
 
     def test_a_lost_topic_id_is_written_back(self):
         """KAFKA-14190"""
-        partitions = json.loads(self.assignment)["partitions"]
         with self.failover():
-            self.zk.set(self.path, json.dumps({"version": 1, "partitions": partitions}).encode())
+            self.zk.set(self.path, self.without_id())
         self.wait_stopped()
         c.wait_for("the way out is logged", lambda: "set topic_id" in self.cluster.controller().log)
         self.zk.set(self.path, self.assignment)

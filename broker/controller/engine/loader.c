@@ -340,9 +340,9 @@ static void job_finish(struct controller *c, struct job *j)
         loader_done_fn done = j->done;
 
         for (size_t i = 0; i < j->n_parts; i++) {
-                /* A topic that is restored with its states needs no election, which would announce it. */
+                /* This controller has not written that state: it was restored, or left by another topic. */
                 if (c->state == CTL_ACTIVE && j->parts[i]->has_state && !j->parts[i]->topic->forgotten)
-                        sender_announce(c, j->parts[i], -1);
+                        recovery_distrust_isr(c, j->parts[i]);
                 j->parts[i]->again = true;
                 writer_release(c, j->parts[i]);
         }

@@ -65,15 +65,15 @@ void recovery_on_state_written(struct ctx_partition *p, const struct election_re
                              SL_INT("leader", p->leader), SL_STR("kind", election_kind_name(result->kind)));
 }
 
-/* The state was restored from an older copy (replica/erased_replicas.h), so no member of its ISR may lead
- * before the logs have been compared. */
-static void distrust_isr(struct controller *c, struct ctx_partition *p)
+void recovery_distrust_isr(struct controller *c, struct ctx_partition *p)
 {
         for (uint16_t i = 0; i < p->n_slots; i++) {
                 p->slots[i].bounced = true;
                 p->slots[i].in_sync_epoch = 0;
         }
         p->bounces++;
+        if (p->leader < 0) /* no new state will request the log reports */
+                sender_announce(c, p, -1);
         writer_mark(c, p, WRITER_URGENT);
 }
 
@@ -83,7 +83,7 @@ void recovery_on_report(struct controller *c, struct ctx_partition *p, struct ct
         const struct log_report *log = &response->log;
 
         if (response->error_code == KAFKA_FENCED_LEADER_EPOCH && p->leader >= 0)
-                distrust_isr(c, p);
+                recovery_distrust_isr(c, p);
         if (log->integrity <= LOG_UNREPORTED || log->integrity >= N_LOG_INTEGRITIES ||
             log->last_epoch >= ZNODE_MAX_EPOCH || p->leader >= 0 ||
             response->log_leader_epoch != p->leader_epoch)

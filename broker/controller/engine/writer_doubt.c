@@ -57,11 +57,30 @@ static void adopt(struct controller *c, struct ctx_partition *p, struct writer_p
         writer_release(c, p);
 }
 
+static void on_parent_restored(struct controller *c, const struct zk_result *res, void *arg)
+{
+        (void)c;
+        (void)res; /* if it is still missing, the next write of the state fails and repeats this */
+        (void)arg;
+}
+
+static void restore_parent(struct controller *c, const struct ctx_topic *t)
+{
+        char path[ZNODE_PATH_SIZE];
+        struct zk_op ops[] = {ctl_epoch_check(c), {.type = ZK_OP_CREATE, .path = path}};
+
+        znode_path_partitions(t->name, path);
+        if (ctl_zk_multi(c, ops, ARRAY_SIZE(ops), on_parent_restored, NULL, NULL) < 0)
+                ctl_resign_soon(c, "out of memory for a partition");
+}
+
 /* No state znode. When it was to be created, its parent is there but not by us, or not there although we
  * thought so; try the other way. One that somebody has deleted is written as we know it: taken for that of a
  * new partition, it would begin with epoch 0 and with whoever is alive. */
 static void on_missing(struct controller *c, struct ctx_partition *p, struct writer_plan *pl)
 {
+        if (pl && pl->makes_dir && p->lost && !p->topic->deleting)
+                restore_parent(c, p->topic);
         if (pl && pl->makes_state)
                 p->dir_made = pl->makes_dir;
         drop_doubt(c, p, pl, KAFKA_UNKNOWN_SERVER_ERROR);
