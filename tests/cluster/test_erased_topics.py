@@ -149,6 +149,8 @@ class ErasedTopics(ClusterCase):
         self.restore([(self.path, self.assignment)])
 
     def test_the_states_of_a_replacement_elect_no_stale_replica(self):
+        with Link(self.replicas[0], 60) as link:  # an empty log has no ID, and would serve the replacement
+            c.wait_for("the other partition has a record", lambda: link.produce(self.topic, k.batch())["error"] == 0)
         self.change_leader()
         self.erase()
         self.replicas[0].start()
