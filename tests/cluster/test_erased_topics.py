@@ -155,7 +155,11 @@ class ErasedTopics(ClusterCase):
         self.erase()
         self.replicas[0].start()
         self.cluster.wait_in_sync()
+        self.replicas[0].freeze()  # so that it is the last to reject the replacement
         self.zk.create(self.path, self.without_id())
+        c.wait_for("the ISR is the stale replica", lambda: [[self.replicas[0].id]] * 2 == [
+            p["isr"] for p in self.controller.try_get("/v1/partitions")["partition_list"] if p["topic"] == self.topic])
+        self.replicas[0].signal(signal.SIGCONT)
         self.wait_leaders([-1, -1])
         self.zk.set(self.path, self.assignment)
         self.wait_served()
