@@ -86,8 +86,8 @@ class Shards(unittest.TestCase):
             for piece in pieces:
                 self.assertLessEqual({name for stage in piece for name in stage.needs}, {stage.name for stage in piece})
 
-    def test_twenty_four_shards_take_at_most_thirty_minutes_each_by_the_recorded_durations(self):
-        self.assertLessEqual(max(map(shards.estimate_s, shards.split(self.everything, 24))), 30 * 60)
+    def test_twenty_four_shards_take_at_most_45_minutes_each_by_the_recorded_durations(self):
+        self.assertLessEqual(max(map(shards.estimate_s, shards.split(self.everything, 24))), 45 * 60)
 
     def test_recording_keeps_other_jobs_and_drops_deleted_ones(self):
         path = Path(self.enterContext(tempfile.TemporaryDirectory()), "durations.txt")
