@@ -303,7 +303,8 @@ static void assert_only_finding(const char *name, enum finding_result result)
 
 static void missing_redundancy_warns_but_never_fails(void **state)
 {
-        struct doc_member brokers[] = {{.id = 1, .rack = "a"}, {.id = 2, .rack = "b"}, {.id = 3, .rack = "c"}};
+        struct doc_member brokers[] = {
+                {.id = 1, .rack = "a"}, {.id = 2, .rack = "b"}, {.id = 3, .rack = "c"}};
         struct cluster_doc cluster = {.zookeeper_connect = "a:1,b:1,c:1/kafka", .brokers = {brokers, 3}};
 
         (void)state;
