@@ -76,16 +76,18 @@ int erased_replicas_stop(struct replica_manager *m, const struct update_metadata
         return r;
 }
 
-/* A new partition has no earlier leaders, so this one was erased, even if this process never saw that. */
+/* A new partition has had no leader, so this one was erased, even if this process never saw that. */
 static void fence_if_used(struct partition *p, const struct partition_assignment *a)
 {
         pthread_mutex_lock(&p->lock);
         int32_t known = MAX(p->leader_epoch, p->log ? partition_log_latest_epoch(p->log) : -1);
+        /* A replica that has a role in this epoch may be receiving the same request again. */
+        bool repeats_first_epoch = a->leader_epoch == 0 && known == 0 && p->role == REPLICA_NONE;
 
-        if (known > a->leader_epoch) {
+        if (known > a->leader_epoch || repeats_first_epoch) {
                 p->is_erased = true;
                 if (p->role == REPLICA_NONE)
-                        p->leader_epoch = known;
+                        p->leader_epoch = MAX(known, 1);
         }
         pthread_mutex_unlock(&p->lock);
 }

@@ -122,6 +122,11 @@ class ErasedTopics(ClusterCase):
             broker.start()
         self.restore([(self.path, self.assignment)])
 
+    def test_a_log_of_the_first_epoch_does_not_lead_before_the_comparison(self):
+        self.erase()
+        self.restore([(self.path, self.assignment)])
+        self.assertNotIn(0, [p["leader_epoch"] for p in self.cluster.partitions(self.topic) if p["partition"] == 1])
+
     def test_restored_before_any_broker_has_noticed(self):
         self.change_leader()
         self.replicas[0].start()
