@@ -348,9 +348,9 @@ static void a_replica_that_went_to_others_during_its_absence_is_deleted(void **s
         assert_int_equal(produce_now(n, 1), KAFKA_NONE);
         node_stop(n);
         node_start(n);
-        told_of_replicas(n, TOPIC, with_me, 2);
-        assert_true(has_log(n));
         told_of_replicas(n, "another topic of that name", others, 2);
+        assert_true(has_log(n));
+        told_of_replicas(n, TOPIC, with_me, 2);
         assert_true(has_log(n));
         told_of_replicas(n, TOPIC, others, 2);
         assert_false(has_log(n));
