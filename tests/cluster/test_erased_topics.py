@@ -17,6 +17,7 @@ from zk_client import ZooKeeperClient
 class ErasedTopics(ClusterCase):
     sidecars = False
     config = PATIENT
+    leaders_may_move = False
 
     def setUp(self):
         self.zk = self.enterContext(ZooKeeperClient(self.cluster.zookeeper, 60))
@@ -44,7 +45,10 @@ class ErasedTopics(ClusterCase):
 
     def wait_stopped(self):
         c.wait_for("it rejects writes", lambda: not self.write())
-        c.wait_for("the other topic is served", lambda: self.write(f"{self.topic}-other"))
+        if self.leaders_may_move:
+            c.wait_for("the other topic is served", lambda: self.write(f"{self.topic}-other"))
+        else:
+            self.assertTrue(self.write(f"{self.topic}-other"))
 
     def wait_served(self):
         c.wait_for("it is served again", self.write)
@@ -77,6 +81,7 @@ class ErasedTopics(ClusterCase):
 
     def change_leader(self):
         """The first replica stays offline, and misses a record."""
+        self.leaders_may_move = True
         self.replicas[0].stop()
         c.wait_for("the second replica leads", self.write)
 
