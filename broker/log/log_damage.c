@@ -9,6 +9,7 @@
 
 #include "base/fs.h"
 #include "base/slog.h"
+#include "log/log_cut.h"
 #include "log/log_damage_internal.h"
 #include "wire/record_batch.h"
 
@@ -303,6 +304,8 @@ int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *sto
                   (differ_in_one_bit(last.base_offset, expected) && !may_have_gaps(l));
         if (!flipped)
                 return 0;
+        if (expected < l->former_end)
+                log_save_cut(s, last.position, expected);
         slog_warning("log-cut", "truncated the log at a batch with a wrong offset or leader epoch",
                      SL_STR("dir", l->dir), SL_INT("end_offset", expected), SL_INT("bytes_cut", last.size),
                      SL_INT("segments_deleted", 0));

@@ -17,6 +17,7 @@
 #include "base/fs.h"
 #include "base/slog.h"
 #include "log/checkpoint.h"
+#include "log/log_cut.h"
 #include "log/log_dir.h"
 #include "log/log_repair.h"
 #include "wire/record_batch.h"
@@ -32,6 +33,7 @@ struct scan {
         int64_t cut_bytes;       /* of the segment that was cut */
         int32_t last_epoch;      /* of the batches seen so far */
         struct epoch_cache said; /* by the checkpoint */
+        bool in_synced; /* no batch has ended at the recovery point yet; a corrupt offset may pass it */
         bool cut;
 };
 
@@ -147,6 +149,7 @@ static int accept_batch(struct scan *sc, struct segment *s, const struct batch_m
         segment_note_batch(s, b);
         sc->last_epoch = MAX(sc->last_epoch, b->leader_epoch);
         sc->end = b->last_offset + 1;
+        sc->in_synced &= sc->end != sc->l->former_end;
         return 0;
 }
 
@@ -186,6 +189,8 @@ static int scan_segment(struct scan *sc, struct segment *s, int64_t position)
                 return 0;
         if (r != -EBADMSG && r != -ENODATA)
                 return r;
+        if (sc->in_synced)
+                log_save_cut(s, good, sc->end);
         sc->cut = true;
         sc->cut_bytes = s->size - good;
         return segment_truncate(s, good, sc->end);
@@ -316,6 +321,7 @@ static int recover(struct partition_log *l, int64_t recovery_point, int64_t gaps
         /* The batches say which epochs there are from here on. */
         (void)epoch_cache_truncate_from_end(&l->epochs, sc.end);
         sc.last_epoch = epoch_before(l, sc.end);
+        sc.in_synced = sc.end < l->former_end;
         sc.window = malloc(SCAN_WINDOW);
         r = sc.window ? scan_segments(&sc, first) : -ENOMEM;
         free(sc.window);
@@ -550,6 +556,8 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
         if (r < 0)
                 return r;
         atomic_store(&l->start_offset, l->segments.items[0]->base_offset);
+        l->former_end = recovery_point;
+        l->is_erased = files.has_erased_mark;
         r = load_epochs(l, &known_start);
         if (r == 0 && !clean)
                 r = log_accept_gaps(l, recovery_point, swapped, &gaps_end);

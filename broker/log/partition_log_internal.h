@@ -73,6 +73,9 @@ struct partition_log {
         struct log_purge stored_purge;    /* ahead of @purge while a compaction prepares its swap */
         atomic_bool has_purge_file;
 
+        int64_t former_end; /* log_cut.h */
+        bool is_erased;     /* log_erased.h */
+
         atomic_bool has_set_aside;
         /* It was set aside in this broker epoch, and is whole again at this end offset; -1: it was not. */
         _Atomic int64_t refilled_offset;

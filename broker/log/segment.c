@@ -421,6 +421,14 @@ static int locate_from(struct segment *s, int64_t position, int64_t offset, stru
         return r == 0 ? -ENXIO : MIN(r, 0);
 }
 
+bool segment_has_corrupt_header(struct segment *s)
+{
+        struct batch_meta b;
+        int r = locate_from(s, 0, INT64_MAX, &b);
+
+        return r == -EBADMSG || r == -ENODATA;
+}
+
 int segment_lock_offsets(struct segment *s, int64_t offset, int64_t position)
 {
         int r;

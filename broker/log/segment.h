@@ -126,6 +126,8 @@ int segment_locate(struct segment *s, int64_t offset, struct batch_meta *ret) mu
 int segment_lock_offsets(struct segment *s, int64_t offset, int64_t position) must_check;
 /* The position of the first index entry that lies behind both @offset and @position; 0: none. */
 int64_t segment_indexed_after(struct segment *s, int64_t offset, int64_t position);
+/* Reads all batch headers. If one is corrupt, only the present indexes lead to the batches behind it. */
+bool segment_has_corrupt_header(struct segment *s);
 /* The offset behind the last batch that begins before @position; @offset: one behind which none of them ends.
  * The segment's base offset when there is none. */
 int segment_end_before(struct segment *s, int64_t position, int64_t offset, int64_t *ret) must_check;

@@ -123,7 +123,7 @@ int segment_load_tail(struct segment *s, int64_t *ret_end_offset)
         if (s->max_timestamp >= 0) {
                 r = segment_check_time_entry(s, s->max_timestamp,
                                              (int32_t)(s->max_timestamp_last_offset - s->base_offset), &b);
-                if (r < 0)
+                if (r < 0 && !segment_has_corrupt_header(s))
                         return r;
         }
         r = note_from(s, position, &end_offset);
@@ -230,9 +230,15 @@ int segment_keep_indexes(struct segment *s, int64_t position, int64_t offset)
                 r = read_first_timestamp(s);
         if (r < 0)
                 return r == -ENOENT ? -EBADMSG : r;
+        int64_t last_entry = from;
+
         begin_at_time_entry(s, &from);
         s->size = position; /* for the walk over the headers between the last entry and there */
         r = note_from(s, from, &end_offset);
+        if (r < 0 && segment_has_corrupt_header(s)) {
+                end_offset = s->base_offset;
+                r = note_from(s, last_entry, &end_offset);
+        }
         s->size = size;
         return r == 0 && end_offset != offset ? -EBADMSG : r;
 }

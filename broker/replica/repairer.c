@@ -119,12 +119,12 @@ static void succeed(struct repairer *r)
 
 /* --- when no replica has a copy --- */
 
-static void report_loss(const struct repairer *r, int64_t to)
+void repairer_report_loss(const struct partition *p, int64_t from, int64_t to)
 {
-        metric_add(&lost_offsets, to - r->missing.from);
+        metric_add(&lost_offsets, to - from);
         slog_error("records-lost", "no replica has these records; the log continues without them",
-                   SL_STR("topic", r->p->topic), SL_INT("partition", r->p->index),
-                   SL_INT("from", r->missing.from), SL_INT("to", to));
+                   SL_STR("topic", p->topic), SL_INT("partition", p->index), SL_INT("from", from),
+                   SL_INT("to", to));
 }
 
 static void report_no_copy(const struct repairer *r)
@@ -172,7 +172,7 @@ static void judge(struct repairer *r)
         if (verdict == REPAIR_KEEP)
                 report_no_copy(r);
         if (verdict == REPAIR_SKIP || verdict == REPAIR_START_LATER)
-                report_loss(r, r->missing.to);
+                repairer_report_loss(r->p, r->missing.from, r->missing.to);
         if (verdict == REPAIR_SKIP) {
                 log_repair_skip(r->job);
                 loop_timer_arm(r->timer, 0, 0);

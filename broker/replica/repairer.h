@@ -7,6 +7,7 @@
 
 #include "base/loop.h"
 
+struct partition;
 struct replica_manager;
 struct repairer;
 
@@ -14,6 +15,8 @@ struct repairer;
 int repairer_new(struct replica_manager *m, struct loop *loop, struct repairer **ret) must_check;
 /* A replica has become damaged, or sound. [any thread, also with locks held] */
 void repairer_wake(struct repairer *r);
+/* Logs and counts that the offsets from @from to before @to are given up. [any thread] */
+void repairer_report_loss(const struct partition *p, int64_t from, int64_t to);
 /* Abandons the repair in progress and begins no other. On the loop's thread, before it stops. */
 void repairer_stop(struct repairer *r);
 struct repairer *repairer_free(struct repairer *r); /* after loop_free(), which runs posted wake-ups and drops

@@ -1,0 +1,15 @@
+/* Synced records that a start cannot find again, because the newest segment is too short or is corrupt where
+ * its end must be read. The log then ends earlier, so that it can catch up from a leader. There may be no
+ * other copy, however, so the bytes are kept and the loss is remembered. */
+#pragma once
+
+#include "log/partition_log.h"
+
+struct segment;
+
+/* Before recovery truncates @s at @position: appends the rest to `<@offset>.cut` in the log's directory. A
+ * failure is only logged, because a broker must start on a full disk. */
+void log_save_cut(struct segment *s, int64_t position, int64_t offset);
+
+/* The offset up to which the log was synced before this start; 0 from the second call on. Control thread. */
+int64_t partition_log_take_former_end(struct partition_log *l);
