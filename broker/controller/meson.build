@@ -44,6 +44,7 @@ controller_lib = static_library('controller', files(
         'model/drain_core.c',
         'model/election_core.c',
         'model/epoch_core.c',
+        'model/history_core.c',
         'model/estimate_core.c',
         'model/index_queue.c',
         'model/isr_core.c',

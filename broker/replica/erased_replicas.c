@@ -1,5 +1,6 @@
 #include "replica/erased_replicas.h"
 
+#include "log/log_erased.h"
 #include "wire/error.h"
 #include "wire/update_metadata.h"
 
@@ -7,7 +8,7 @@ static void stop(struct replica_manager *m, struct partition *p)
 {
         if (partition_stop(p, -1) != KAFKA_NONE)
                 return; /* it is offline, and serves nothing */
-        p->is_erased = true;
+        partition_log_set_erased(p->log, true);
         fetchers_want(fetchers_of(m->fetchers, p), p, -1, -1);
         replica_check_waiting(p);
 }
@@ -76,40 +77,14 @@ int erased_replicas_stop(struct replica_manager *m, const struct update_metadata
         return r;
 }
 
-/* A new partition has had no leader, so this one was erased, even if this process never saw that. */
-static void fence_if_used(struct partition *p, const struct partition_assignment *a)
+int32_t erased_replica_next_epoch(struct partition *p, const struct partition_assignment *a)
 {
         pthread_mutex_lock(&p->lock);
-        int32_t known = MAX(p->leader_epoch, p->log ? partition_log_latest_epoch(p->log) : -1);
-        /* A replica that has a role in this epoch may be receiving the same request again. */
-        bool repeats_first_epoch = a->leader_epoch == 0 && known == 0 && p->role == REPLICA_NONE;
-
-        if (known > a->leader_epoch || repeats_first_epoch) {
-                p->is_erased = true;
-                if (p->role == REPLICA_NONE)
-                        p->leader_epoch = MAX(known, 1);
-        }
+        int32_t known = p->leader_epoch;
         pthread_mutex_unlock(&p->lock);
-}
 
-void erased_replica_prepare(struct partition *p, const struct partition_assignment *a, bool is_new)
-{
-        if (uuid_is_zero(&a->topic_id) || !has_id(p, &a->topic_id))
-                return;
-        if (is_new)
-                fence_if_used(p, a);
-        /* Without a leader no log can change, and the recovery chooses an epoch above those in the logs. */
-        if (p->is_erased && a->leader < 0 && partition_stop(p, -1) == KAFKA_NONE) {
-                pthread_mutex_lock(&p->lock);
-                p->leader_epoch = p->partition_epoch = -1;
-                p->unclean_epoch = 0;
-                pthread_mutex_unlock(&p->lock);
-        }
-}
+        bool may_be_overtaken =
+                known == a->leader_epoch && a->leader >= 0 && !partition_log_is_erased(p->log);
 
-int16_t erased_replica_settle(struct partition *p, const struct partition_assignment *a, int16_t error)
-{
-        if (error == KAFKA_NONE && a->leader >= 0)
-                p->is_erased = false;
-        return p->is_erased && error == KAFKA_STALE_CONTROLLER_EPOCH ? KAFKA_FENCED_LEADER_EPOCH : error;
+        return may_be_overtaken || known == INT32_MAX ? 0 : known + 1;
 }

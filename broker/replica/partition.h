@@ -104,7 +104,6 @@ struct partition {
         /* Truncation below the high watermark: follower_may_truncate(). */
         bool unclean_enabled, truncation_refused;
         int32_t unclean_epoch;
-        bool is_erased; /* see erased_replicas.h; control thread only */
 
         int64_t suspect_end_offset;   /* transactions that began before it are suspect (txn_guard.h) */
         uint32_t coordinator_changes; /* the manager's count when that was last set for a change */

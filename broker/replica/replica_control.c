@@ -7,9 +7,12 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "log/log_cut.h"
+#include "log/log_erased.h"
 #include "replica/backlog.h"
 #include "replica/erased_replicas.h"
 #include "replica/last_records.h"
+#include "replica/repairer.h"
 #include "wire/error.h"
 #include "wire/internal_topics.h"
 #include "wire/leader_and_isr.h"
@@ -235,9 +238,6 @@ static void report_log(struct replica_manager *m, struct partition *p, const str
         partition_report_log(p, &o->response->log);
         o->response->log.integrity =
                 (int8_t)log_manager_integrity(m->logs, p->topic, p->index, o->state->in_sync_epoch);
-        /* A restored partition state may count it as in sync although it was not. */
-        if (p->is_erased && o->response->log.integrity == LOG_INTACT)
-                o->response->log.integrity = LOG_UNVERIFIED;
         o->response->log_leader_epoch = o->assignment.leader_epoch;
 }
 
@@ -261,6 +261,16 @@ static void update_transfer(struct partition *p, const struct order *o)
         o->response->transfer.missing = progress.missing;
 }
 
+/* The partition has a leader. A follower gets back what its start could not find, but a leader cannot. */
+static void resume_log(struct partition *p, enum partition_outcome outcome, int64_t end_offset)
+{
+        int64_t former_end = partition_log_take_former_end(p->log);
+
+        if (outcome == PARTITION_LEADS && former_end > end_offset)
+                repairer_report_loss(p, end_offset, former_end);
+        partition_log_set_erased(p->log, false);
+}
+
 static int16_t carry_out(struct replica_manager *m, const struct order *o)
 {
         cleanup_with(partition_unrefp) struct partition *p = NULL;
@@ -280,9 +290,13 @@ static int16_t carry_out(struct replica_manager *m, const struct order *o)
         metadata_cache_lead(m->metadata, o->topic, o->index, o->assignment.leader,
                             o->assignment.leader_epoch);
         replica_set_aside_foreign(m, p, &o->assignment);
-        erased_replica_prepare(p, &o->assignment, o->is_new);
+        int64_t end_offset = partition_log_end_offset(p->log);
+
         error = partition_apply(p, &o->assignment, clock_mono_ms(), &outcome, &old, &e);
-        error = erased_replica_settle(p, &o->assignment, error);
+        if (error == KAFKA_STALE_CONTROLLER_EPOCH)
+                o->response->next_leader_epoch = erased_replica_next_epoch(p, &o->assignment);
+        if (error == KAFKA_NONE && o->assignment.leader >= 0)
+                resume_log(p, outcome, end_offset);
         /* In this order, because the verifier records damage before it clears the other flag. */
         o->response->unverified = atomic_load(&p->unverified);
         o->response->damaged = atomic_load(&p->damaged);
@@ -543,7 +557,7 @@ static void drop_stray(struct replica_manager *m, const struct update_metadata_r
                 return;
         p = s->leader >= 0 ? replica_find(m, t->topic_name, s->partition_index) : NULL;
         /* The assignment was written by hand and nothing was copied, so this log may be the only one. */
-        if (p && p->is_erased)
+        if (p && partition_log_is_erased(p->log))
                 return;
         /* A broker without a session misses its StopReplica, too. It would follow for ever and never be in
          * sync. */

@@ -81,6 +81,8 @@ static const struct wire_field leader_and_isr_response_partition_error_fields[] 
         STRUCT(leader_and_isr_response_partition_error, transfer, transfer_report, 4, LAST, TAG(7303),
                IGNORABLE),
         FIELD(leader_and_isr_response_partition_error, unverified, BOOL, 4, LAST, TAG(7304), IGNORABLE),
+        FIELD(leader_and_isr_response_partition_error, next_leader_epoch, INT32, 4, LAST, TAG(7305),
+              IGNORABLE),
 };
 const struct wire_struct leader_and_isr_response_partition_error_wire =
         STRUCT_TABLE(leader_and_isr_response_partition_error);

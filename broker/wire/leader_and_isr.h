@@ -73,6 +73,7 @@ struct leader_and_isr_response_partition_error {
         bool damaged; /* the replica's log lacks records or has corrupt ones, and is being repaired */
         struct transfer_report transfer; /* also of log_leader_epoch */
         bool unverified;                 /* its old segments have not been read since its broker crashed */
+        int32_t next_leader_epoch;       /* the lowest that it accepts, if the state has gone back; or 0 */
 };
 
 struct leader_and_isr_response_topic {

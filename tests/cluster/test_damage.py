@@ -283,6 +283,23 @@ class FoundInTheBackground(DamageCase):
         self.assertEqual((event["from"], event["to"]), (0, int(second.stem)))
         self.assertEqual(self.read("alone"), RECORDS[int(second.stem):])
 
+    def test_a_lost_end_is_reported_only_if_no_other_replica_has_it(self):
+        broker, topics = self.cluster[2], {"end-alone": [2], "end-copied": [2, 1, 3]}
+        for topic, replicas in topics.items():
+            self.fill(topic, replicas)
+        before = self.stored(broker, "end-copied")
+        self.assertEqual(broker.stop(), 0)
+        for topic in topics:
+            newest = segments(broker, topic)[-1]
+            os.truncate(newest, newest.stat().st_size - 1)
+        broker.start()
+        (event,) = c.wait_for("the loss is reported", lambda: self.events(broker, "records-lost", topic="end-alone"))
+        self.assertEqual((event["from"], event["to"]), (len(self.read("end-alone")), len(RECORDS)))
+        self.assertIn(RECORDS[-1].encode(), (broker.dir / f"data/end-alone-0/{event['from']:020}.cut").read_bytes())
+        c.wait_for("the other log is whole", lambda: self.stored(broker, "end-copied") == before)
+        self.elect_preferred()
+        self.assertEqual(self.events(broker, "records-lost", topic="end-copied"), [])
+
 
 class FreshCopies(DamageCase):
     config = {**FoundInTheBackground.config, "log.cleaner.backoff.ms": 100}

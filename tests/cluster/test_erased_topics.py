@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import re
 import signal
 import unittest
 
@@ -12,6 +11,8 @@ from harness import PATIENT, ClusterCase
 from kafka_link import Link
 from shared_zookeeper import delete_tree
 from zk_client import ZooKeeperClient
+
+NEW_ELECTIONS = 'stepdown_controller_elections_total{kind="new"}'
 
 
 class ErasedTopics(ClusterCase):
@@ -132,15 +133,28 @@ class ErasedTopics(ClusterCase):
         self.restore([(self.path, self.assignment)])
         self.assertNotIn(0, [p["leader_epoch"] for p in self.cluster.partitions(self.topic) if p["partition"] == 1])
 
+    def test_a_first_replica_without_records_never_leads(self):
+        """The second partition is forgotten at first, and added afterwards."""
+        self.erase()
+        row, znode = [self.controller.id, *(b.id for b in self.replicas)], json.loads(self.assignment)
+        self.zk.create(self.path, json.dumps(znode | {"partitions": {"0": row}}).encode())
+        self.wait_leaders([self.controller.id])
+        started_empty = self.controller.metric(NEW_ELECTIONS)
+        self.zk.set(self.path, json.dumps(znode | {"partitions": {"0": row, "1": row}}).encode())
+        self.wait_served()
+        self.assertEqual(self.controller.metric(NEW_ELECTIONS), started_empty)
+        self.assertGreater(started_empty, 0)
+
     def test_restored_before_any_broker_has_noticed(self):
         self.change_leader()
         self.replicas[0].start()
         self.wait_served()
+        before = max(p["leader_epoch"] for p in self.cluster.partitions(self.topic))
         with self.failover():
             delete_tree(self.zk, self.path)
             self.zk.create(self.path, self.assignment)
-        c.wait_for("the logs are compared", lambda: re.search(
-            f"partition-recovered-unclean.*{self.topic}", self.cluster.controller().log))
+        c.wait_for("the leader epochs continue", lambda: any(
+            p["leader_epoch"] > before for p in self.cluster.partitions(self.topic) or []))
         self.wait_served()
 
     def test_only_the_partition_states_are_erased(self):
@@ -154,6 +168,11 @@ class ErasedTopics(ClusterCase):
         wrong = json.loads(self.assignment) | {"partitions": {p: [self.controller.id] for p in "01"}}
         self.zk.create(self.path, json.dumps(wrong).encode())
         self.wait_leaders([self.controller.id] * 2)
+        self.leaders_may_move = True
+        for broker in self.replicas:
+            broker.stop()
+            broker.start()
+        self.wait_leaders([self.controller.id] * 2)
         delete_tree(self.zk, self.path)
         self.wait_leaders([])
         self.restore([(self.path, self.assignment)])
@@ -165,11 +184,7 @@ class ErasedTopics(ClusterCase):
         self.erase()
         self.replicas[0].start()
         self.cluster.wait_in_sync()
-        self.replicas[0].freeze()  # so that it is the last to reject the replacement
         self.zk.create(self.path, self.without_id())
-        c.wait_for("the ISR is the stale replica", lambda: [[self.replicas[0].id]] * 2 == [
-            p["isr"] for p in self.controller.try_get("/v1/partitions")["partition_list"] if p["topic"] == self.topic])
-        self.replicas[0].signal(signal.SIGCONT)
         self.wait_leaders([-1, -1])
         self.zk.set(self.path, self.assignment)
         self.wait_served()
@@ -185,7 +200,7 @@ class ErasedTopics(ClusterCase):
         with self.failover():
             self.zk.set(self.path, self.without_id())
         self.wait_stopped()
-        c.wait_for("the way out is logged", lambda: "set topic_id" in self.cluster.controller().log)
+        c.wait_for("the way out is logged", lambda: "restore the topic" in self.cluster.controller().log)
         self.zk.set(self.path, self.assignment)
         self.wait_served()
 

@@ -23,7 +23,7 @@ static struct drain_blocked describe(const struct ctx_partition *p, const struct
                                       .reason = v->reason,
                                       .leads = v->leads || v->single,
                                       .never_safe = v->never_safe,
-                                      .min_isr = p->topic->min_isr,
+                                      .min_isr = ctx_min_isr(p),
                                       .isr = p->isr,
                                       .n_isr = p->n_isr,
                                       .replicas = p->replicas,

@@ -18,9 +18,7 @@ static void add(const struct controller *c, const int32_t *group, int32_t n_grou
                 const struct ctx_partition *p, struct stop_check *sum)
 {
         struct election_replica replicas[ZNODE_MAX_REPLICAS];
-        /* The leader requires no more replicas than there are, so such a partition is writable until a stop.
-         */
-        const int32_t min_isr = MIN(p->topic->min_isr, (int32_t)p->n_slots);
+        const int32_t min_isr = ctx_min_isr(p);
         struct stop_check_partition view = {
                 .group = group, .n_group = n_group, .min_isr = min_isr, .deleting = p->topic->deleting};
         struct stop_check_item item = {.topic = p->topic->name,

@@ -128,7 +128,7 @@ static int hold_partitions(struct job *j, struct ctx_topic *t)
 
                 if (!p)
                         continue;
-                p->in_flight = true;
+                p->in_flight = p->may_have_logs = true;
                 ctx_partition_ref(p);
                 j->parts[j->n_parts++] = p;
         }
@@ -280,6 +280,9 @@ static void take_state(struct controller *c, struct ctx_partition *p, const stru
         ctx_partition_set_state(&c->ctx, p, st.leader, st.leader_epoch, st.controller_epoch,
                                 res->stat.version, &isr, (int32_t)st.n_isr);
         recovery_on_state_read(p, &st, res->stat.mzxid);
+        /* This controller has not written that state: it was restored, or left by another topic. */
+        if (c->state == CTL_ACTIVE)
+                p->reset_epoch = p->leader_epoch + 1;
         partition_set_state(c, p,
                             ctx_partition_online(&c->ctx, p) && ctx_in_isr(p, p->leader) ? PARTITION_ONLINE
                                                                                          : PARTITION_OFFLINE);
@@ -340,9 +343,6 @@ static void job_finish(struct controller *c, struct job *j)
         loader_done_fn done = j->done;
 
         for (size_t i = 0; i < j->n_parts; i++) {
-                /* This controller has not written that state: it was restored, or left by another topic. */
-                if (c->state == CTL_ACTIVE && j->parts[i]->has_state && !j->parts[i]->topic->forgotten)
-                        recovery_distrust_isr(c, j->parts[i]);
                 j->parts[i]->again = true;
                 writer_release(c, j->parts[i]);
         }

@@ -6,7 +6,6 @@
 
 #include "base/slog.h"
 #include "controller/engine/controller_internal.h"
-#include "wire/error.h"
 #include "wire/leader_and_isr.h"
 
 #define SERIES_MAX 100 /* bounds the metric's cardinality when a whole cluster waits */
@@ -58,23 +57,15 @@ void recovery_on_state_read(struct ctx_partition *p, const struct znode_state *s
 void recovery_on_state_written(struct ctx_partition *p, const struct election_result *result)
 {
         take_eligibility(p, &result->eligibility);
-        if (result->new_history && p->n_slots > 1)
+        for (uint16_t i = 0; result->is_reset && i < p->n_slots; i++)
+                p->slots[i].bounced = true;
+        if (result->is_reset && p->leader_epoch >= p->reset_epoch)
+                p->reset_epoch = 0;
+        if (result->new_history && result->kind != ELECTION_NEW && p->n_slots > 1)
                 slog_warning("partition-recovered-unclean",
                              "elected the most complete replica; acknowledged records may be lost",
                              SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
                              SL_INT("leader", p->leader), SL_STR("kind", election_kind_name(result->kind)));
-}
-
-void recovery_distrust_isr(struct controller *c, struct ctx_partition *p)
-{
-        for (uint16_t i = 0; i < p->n_slots; i++) {
-                p->slots[i].bounced = true;
-                p->slots[i].in_sync_epoch = 0;
-        }
-        p->bounces++;
-        if (p->leader < 0) /* no new state will request the log reports */
-                sender_announce(c, p, -1);
-        writer_mark(c, p, WRITER_URGENT);
 }
 
 void recovery_on_report(struct controller *c, struct ctx_partition *p, struct ctx_slot *slot,
@@ -82,8 +73,12 @@ void recovery_on_report(struct controller *c, struct ctx_partition *p, struct ct
 {
         const struct log_report *log = &response->log;
 
-        if (response->error_code == KAFKA_FENCED_LEADER_EPOCH && p->leader >= 0)
-                recovery_distrust_isr(c, p);
+        /* Only written states are sent, so this replica has seen one that ZooKeeper no longer has. */
+        if (p->has_state && response->next_leader_epoch > p->leader_epoch &&
+            response->next_leader_epoch < ZNODE_MAX_EPOCH) {
+                p->reset_epoch = MAX(p->reset_epoch, response->next_leader_epoch);
+                writer_mark(c, p, WRITER_URGENT);
+        }
         if (log->integrity <= LOG_UNREPORTED || log->integrity >= N_LOG_INTEGRITIES ||
             log->last_epoch >= ZNODE_MAX_EPOCH || p->leader >= 0 ||
             response->log_leader_epoch != p->leader_epoch)

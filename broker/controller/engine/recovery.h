@@ -24,7 +24,3 @@ int recovery_awaited(const struct controller *c, const struct ctx_partition *p,
 void recovery_tick(struct controller *c);
 /* Remove those metrics, at resignation. */
 void recovery_forget(struct controller *c);
-
-/* The state may come from an older copy (replica/erased_replicas.h), so no member of its ISR may lead before
- * the logs have been compared. */
-void recovery_distrust_isr(struct controller *c, struct ctx_partition *p);

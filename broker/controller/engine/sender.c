@@ -317,9 +317,8 @@ static const char *whereabouts(const struct ctx_slot *slot)
 {
         if (slot->lai_error == KAFKA_INCONSISTENT_TOPIC_ID)
                 return "a broker's log has another topic ID. If the topic was created again, move that log "
-                       "out of "
-                       "log.dirs and restart the broker; otherwise set topic_id in the topic's znode to the "
-                       "ID in partition.metadata";
+                       "out of log.dirs and restart the broker; otherwise restore the topic's znode with "
+                       "the ID in partition.metadata, as docs/operating/recovery.md describes";
         return slot->dir_offline ? "a replica's log directory is offline"
                                  : "an offline replica is back online";
 }
@@ -561,7 +560,7 @@ static bool wanted(const struct sender *s, enum kind k, struct ctx_partition *p)
                 return false;
         slot = ctx_slot(p, s->broker->id);
         if (k == KIND_LAI)
-                return slot && p->has_state && !p->unreadable && !p->topic->deleting &&
+                return slot && p->has_state && !p->unreadable && p->reset_epoch == 0 && !p->topic->deleting &&
                        !reassign_is_leaving(p, slot);
         if (slot && slot->delete_sent && reassign_is_leaving(p, slot))
                 return true;

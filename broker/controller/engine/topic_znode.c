@@ -143,6 +143,8 @@ static int follow_znode(struct controller *c, struct ctx_topic *t, const struct 
                         slog_notice("partition-found", "a partition was added in ZooKeeper",
                                     SL_STR("topic", t->name), SL_INT("partition", a->partition));
                 r = follow(c, t, a->partition, to, a->n_replicas);
+                if (!p && r == 0)
+                        ctx_topic_partition(t, a->partition)->may_have_logs = true;
         }
         return r;
 }

@@ -640,6 +640,8 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
         }
         *ret = (struct election_input){
                 .has_state = p->has_state && !p->unreadable,
+                .may_have_logs = p->may_have_logs,
+                .reset_epoch = p->reset_epoch,
                 .renew = p->renew,
                 .prefer = p->prefer,
                 .unclean = unclean || p->unclean,

@@ -140,6 +140,8 @@ struct ctx_partition {
         bool finishing; /* its target is in sync: what is `removing` gets no leadership and leaves the ISR */
         bool prefer;    /* hand leadership to the first replica, if that can be done now (R54) */
         bool unclean;   /* ElectLeaders asked for a leader from outside the ISR */
+        bool may_have_logs; /* as in election_input, as is the next */
+        int32_t reset_epoch;
         struct move move;   /* a planned leader change that has been announced to the leader */
         struct list moving; /* in controller->moving while something of its reassignment is to be done */
         int32_t *want;      /* target that is not in the topic's znode yet; NULL: none */
@@ -238,6 +240,11 @@ bool ctx_partition_online(const struct ctx *c, const struct ctx_partition *p);
 /* Fill an election's input; @replicas has room for ZNODE_MAX_REPLICAS entries and must outlive @ret. */
 void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool unclean,
                         struct election_replica *replicas, struct election_input *ret);
+/* A leader requires no more in-sync replicas than the partition has replicas. */
+static inline int32_t ctx_min_isr(const struct ctx_partition *p)
+{
+        return MIN(p->topic->min_isr, (int32_t)p->n_slots);
+}
 /* Whether a finishing reassignment removes the replica now. */
 bool reassign_is_leaving(const struct ctx_partition *p, const struct ctx_slot *s);
 

@@ -3,6 +3,7 @@
 
 #include "controller/model/conditions.h"
 #include "controller/model/epoch_core.h"
+#include "controller/model/history_core.h"
 #include "controller/model/recovery_core.h"
 
 static const char *const kind_names[N_ELECTION_KINDS] = {
@@ -178,7 +179,8 @@ static void decide_new(const struct election_input *in, struct election_result *
         for (int i = 1; i < ret->n_isr; i++)
                 if (find(in, ret->isr[i])->rank < find(in, ret->leader)->rank)
                         ret->leader = ret->isr[i];
-        ret->leader_epoch = 0;
+        ret->leader_epoch = in->has_state ? epoch_before_recovery(in, ret->leader, 0) + 1 : 0;
+        ret->new_history = in->has_state;
 }
 
 static bool is_better_replacement(const struct election_replica *a, const struct election_replica *b)
@@ -402,8 +404,13 @@ void election_decide(const struct election_input *in, struct election_result *re
 
         *ret = (struct election_result){
                 .kind = ELECTION_NONE, .leader = in->leader, .leader_epoch = in->leader_epoch};
-        if (!in->has_state) {
+        if (history_is_unknown(in)) {
+                history_reset(in, ret);
+                return;
+        }
+        if (!in->has_state || history_is_empty(in))
                 decide_new(in, ret);
+        if (!in->has_state || ret->kind == ELECTION_NEW) {
                 eligibility_update(in, ret);
                 return;
         }

@@ -4,7 +4,7 @@
  * failure, the hand-over of a drain and the shrink of an ISR cannot contradict each other whatever order
  * events arrive in. What holds for every result: the leader is a member of the ISR, the ISR is never empty
  * (R22), and a leader is alive. The ISR is a subset of the old one, except after a recovery
- * (recovery_core.h). */
+ * (recovery_core.h, history_core.h). */
 #pragma once
 
 #include <stdbool.h>
@@ -56,11 +56,13 @@ struct election_replica {
 };
 
 struct election_input {
-        bool has_state; /* false: a new partition, no state znode yet */
-        bool renew;     /* write a new leader epoch even if nothing else changes (undo of a drain, D2) */
-        bool prefer;    /* the first replica is to lead, if it is fit for it (R54) */
-        bool stay;      /* a live leader is kept for now: its successor is still catching up */
-        bool unclean;   /* unclean.leader.election.enable, or asked for by hand */
+        bool has_state;      /* false: a new partition, no state znode yet */
+        bool renew;          /* write a new leader epoch even if nothing else changes (undo of a drain, D2) */
+        bool prefer;         /* the first replica is to lead, if it is fit for it (R54) */
+        bool stay;           /* a live leader is kept for now: its successor is still catching up */
+        bool unclean;        /* unclean.leader.election.enable, or asked for by hand */
+        bool may_have_logs;  /* this controller did not create it; see history_core.h, also for the next */
+        int32_t reset_epoch; /* the state has gone back, and continues here or later; 0: it has not */
         int32_t leader, leader_epoch;
         int32_t unclean_epoch;
         int32_t min_isr; /* min.insync.replicas of the topic */
@@ -94,6 +96,7 @@ struct election_result {
         int n_isr;
         int32_t isr[ZNODE_MAX_REPLICAS];
         bool new_history; /* committed records may be lost, so earlier eligibility is void */
+        bool is_reset;    /* history_core.h */
         bool reports_due; /* the election continues when log reports arrive */
         struct znode_eligibility eligibility;
 };
