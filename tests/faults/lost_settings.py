@@ -11,7 +11,7 @@ import cluster as c
 from ledgers import DAY_MS, Kept, Ledger
 from loaded_cluster import POLL_S, require
 from shared_zookeeper import delete_tree
-from storage import StorageFaults
+from storage import StorageFaults, append
 from zk_client import ZooKeeperClient
 
 ERASED_S = 2  # twenty passes of retention
@@ -23,6 +23,7 @@ SETTINGS = {
                            "then": ("notify", "alter")}),
     "erase_topic": (1, {}),
     "missed_deletion": (3, {"away": ABSENCES}),
+    "excessive_minimum": (1, {}),
 }
 
 
@@ -134,6 +135,15 @@ class SettingsFaults(StorageFaults):
             self.kept.create_topic()
         self.cluster.wait_in_sync()
         self.kept.start()  # only now, because its clients would wait for a frozen broker
+
+    def excessive_minimum(self):
+        """The leader lowers min.insync.replicas to the replication factor, so only a stop ends the writes."""
+        with self.temporary_topic(2, min_insync_replicas=3) as (topic, leader):
+            append(leader, topic, b"accepted")
+            _, record = self.loaded.run_drain(leader)
+            require(record.get("protected") is False, f"a stop that ends all writes is recorded as {record}")
+            self.loaded.terminate(leader)
+            leader.start()
 
     def expect_protected_restart(self):
         (broker,) = self.choose("one")

@@ -9,8 +9,10 @@ import time
 
 import cluster as c
 import disks
+import kafka_wire as k
 import network
 from faults import Faults
+from kafka_link import Link
 from ledgers import Aged, Compacted, Kept
 from loaded_cluster import POLL_S, read_logs, require
 from workloads import REPLICAS
@@ -49,6 +51,7 @@ STORAGE = {
     "flip_timestamp": (1, {}),
     "flip_offset": (1, {}),
     "crash_during_repair": (3, {"topic": (Kept.topic, Compacted.topic)}),
+    "damage_lone_replica": (1, {"batch": ("first", "last")}),
 }
 
 
@@ -83,6 +86,13 @@ def change_header(directory, value, position, change):
     (field,) = struct.unpack_from(">q", data, start + position)
     with silently(file), file.open("r+b") as f:
         os.pwrite(f.fileno(), struct.pack(">q", change(field)), start + position)
+
+
+def append(broker, topic, value):
+    """Returns its offset."""
+    with Link(broker, 60) as link:
+        return c.wait_for(f"{topic} accepts a record",
+                          lambda: (r := link.produce(topic, k.batch([value])))["error"] == 0 and r)["base_offset"]
 
 
 def clear_top_bit(number):
@@ -150,7 +160,28 @@ class StorageFaults(Faults):
             with (broker.dir / "state-change.log").open("r+b") as f:
                 os.pwrite(f.fileno(), f.read().replace(old.encode(), new.encode()), 0)
 
+    @contextlib.contextmanager
+    def temporary_topic(self, replicas, **settings):
+        """Yields its name and its leader. No stop is protected while it exists."""
+        self.cluster.create_topic(topic := f"temporary{next(self.kept.numbers)}", 1, replicas, **settings)
+        yield topic, self.cluster[self.cluster.partitions(topic)[0]["leader"]]
+        r = self.cluster.client("topics", "delete", topic, "--bootstrap", self.cluster.bootstrap)
+        require(r.returncode == 0, r.stderr)
+
     # --- the faults ---
+
+    def damage_lone_replica(self, batch):
+        """No other replica hides it if a start destroys records, or gives them up silently."""
+        values = [self.kept.unique(b"lone").ljust(1000) for _ in range(20)]
+        with self.temporary_topic(1, segment_bytes=1 << 20, retention_ms=-1) as (topic, broker):
+            offsets = [append(broker, topic, value) for value in values]
+            with self.interrupted(broker, "stop"):
+                change_header(log_dir(broker, topic), values[0 if batch == "first" else -1], 9, lambda n: n ^ 1)  # magic
+            if append(broker, topic, b"next") <= offsets[-1]:
+                require(batch == "last", "a start has cut the log far from its end")
+                c.wait_for("the loss is reported", lambda: broker.metric("stepdown_log_lost_offsets_total"), 60, POLL_S)
+            kept = b"".join(f.read_bytes() for f in log_dir(broker, topic).iterdir() if f.suffix in (".log", ".cut"))
+            require(all(value in kept for value in values), "a start has destroyed synced records")
 
     def long_absence(self, by):
         (broker,) = self.choose("one")
