@@ -140,8 +140,8 @@ class SettingsFaults(StorageFaults):
         """The leader lowers min.insync.replicas to the replication factor, so only a stop ends the writes."""
         with self.temporary_topic(2, min_insync_replicas=3) as (topic, leader):
             append(leader, topic, b"accepted")
-            _, record = self.loaded.run_drain(leader)
-            require(record.get("protected") is False, f"a stop that ends all writes is recorded as {record}")
+            _, record = self.loaded.run_drain(leader, "--before-stop")
+            require(record.get("unprotected"), f"a stop that ends all writes is recorded as {record}")
             self.loaded.terminate(leader)
             leader.start()
 
