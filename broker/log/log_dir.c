@@ -86,7 +86,6 @@ struct collected { /* every numbered file, in the order of the directory */
                 enum file_kind kind;
         } * items;
         size_t n, cap;
-        bool has_erased_mark;
 };
 
 static int collect(struct collected *c, int64_t offset, enum file_kind kind)
@@ -132,7 +131,6 @@ static int read_names(const char *dir, struct collected *c, size_t *ret_leftover
                 enum file_kind kind = file_kind(e->d_name, &offset);
                 int r = 0;
 
-                c->has_erased_mark |= strcmp(e->d_name, LOG_ERASED_MARK) == 0;
                 if (kind == FILE_LEFTOVER)
                         leftovers++;
                 else if (kind != FILE_OTHER)
@@ -193,7 +191,6 @@ int log_dir_list(const char *dir, struct log_dir_listing *ret)
                 if (is_index(c.items[i].kind))
                         mark_index(&l, c.items[i].offset, c.items[i].kind);
         l.n_leftovers += l.n_orphans;
-        l.has_erased_mark = c.has_erased_mark;
         free(c.items);
         if (r < 0)
                 return r;

@@ -5,7 +5,6 @@
 
 #include "base/util.h"
 
-#define LOG_ERASED_MARK     "topic-erased"
 #define LOG_SUFFIX_SNAPSHOT ".snapshot"
 #define LOG_SUFFIX_DELETED  "-delete"
 #define LOG_DELETED_TAIL    (1 + 32 + sizeof(LOG_SUFFIX_DELETED) - 1) /* what a deleted log's name ends with */
@@ -20,7 +19,6 @@ struct log_dir_listing { /* all ascending */
         int64_t *snapshots, *swaps; /* segments of a compaction that had not taken their places yet */
         int64_t *damaged;           /* base offsets that have a damage mark, in no order */
         size_t n_segments, n_snapshots, n_swaps, n_damaged;
-        bool has_erased_mark;
         bool has_first_mark; /* of a segment that is there */
         size_t n_orphans;    /* indexes without a log; they are leftovers, too */
         size_t n_leftovers;  /* *.deleted, *.cleaned, *.tmp, indexes without a log: what an interrupted

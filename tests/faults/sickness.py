@@ -82,6 +82,15 @@ class Sickness(Faults):
         for broker in self.cluster.brokers:
             self.check_verdict(broker, victim)
 
+    def expect_new_topic_led(self):
+        """A topic that is created in ZooKeeper waits for log reports, which a sick replica may never send."""
+        topic, row = f"found{len(self.loaded.verdicts)}", ":".join(str(b.id) for b in self.cluster.brokers)
+        r = self.cluster.client("topics", "create", topic, "--replica-assignment-list", row,
+                                "--zookeeper", self.cluster.zookeeper)
+        require(r.returncode == 0, r.stdout + r.stderr)
+        c.wait_for(f"{topic} has a leader", lambda: (p := self.cluster.partitions(topic)) and not p[0]["offline"],
+                   60, POLL_S)
+
     def check_verdict(self, broker, victim):
         """Compare `stepdown check` with ZooKeeper's transaction log."""
         r = self.cluster.client("check", broker.id, "--endpoints", self.cluster.endpoints())
@@ -125,6 +134,7 @@ class Sickness(Faults):
     def frozen_disk(self, role):
         with disks.frozen(broker := self.choose_role(role)):
             self.expect_stepped_down(broker, "disk_hung")
+            self.expect_new_topic_led()
 
     def one_way(self, role, drop):
         """ZooKeeper and the clients still reach the broker."""

@@ -176,7 +176,8 @@ class StorageFaults(Faults):
         with self.temporary_topic(1, segment_bytes=1 << 20, retention_ms=-1) as (topic, broker):
             offsets = [append(broker, topic, value) for value in values]
             with self.interrupted(broker, "stop"):
-                change_header(log_dir(broker, topic), values[0 if batch == "first" else -1], 9, lambda n: n ^ 1)  # magic
+                victim = values[0 if batch == "first" else -1]
+                change_header(log_dir(broker, topic), victim, 9, lambda field: field ^ 1)  # ends with the magic byte
             if append(broker, topic, b"next") <= offsets[-1]:
                 require(batch == "last", "a start has cut the log far from its end")
                 c.wait_for("the loss is reported", lambda: broker.metric("stepdown_log_lost_offsets_total"), 60, POLL_S)

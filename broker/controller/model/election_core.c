@@ -179,7 +179,7 @@ static void decide_new(const struct election_input *in, struct election_result *
         for (int i = 1; i < ret->n_isr; i++)
                 if (find(in, ret->isr[i])->rank < find(in, ret->leader)->rank)
                         ret->leader = ret->isr[i];
-        ret->leader_epoch = in->has_state ? epoch_before_recovery(in, ret->leader, 0) + 1 : 0;
+        ret->leader_epoch = in->has_state ? epoch_of_found_partition(ret->leader) : 0;
         ret->new_history = in->has_state;
 }
 

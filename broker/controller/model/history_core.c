@@ -2,10 +2,12 @@
 
 #include <assert.h>
 
+#include "controller/model/recovery_core.h"
+
 /* Apache Kafka and the first release cannot report, and are elected on trust. */
 static bool can_report(const struct election_replica *r)
 {
-        return r->assigned && r->alive && r->reports;
+        return r->assigned && r->reports && recovery_reaches(r);
 }
 
 static bool any_can_report(const struct election_input *in)
@@ -46,7 +48,7 @@ bool history_is_empty(const struct election_input *in)
         if (in->leader >= 0 || in->leader_epoch > 0 || !any_can_report(in))
                 return false;
         /* A new topic must not wait for an offline broker. Should that one have records, it keeps them:
-         * see epoch_core.h, and the event truncation-refused. */
+         * see epoch_of_found_partition(), and the event truncation-refused. */
         for (int i = 0; i < in->n_replicas; i++) {
                 const struct log_report *log = &in->replicas[i].report;
                 bool is_unused =

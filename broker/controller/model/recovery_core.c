@@ -96,6 +96,11 @@ static bool has_reported(const struct election_replica *r)
         return r->alive && r->report.integrity != LOG_UNREPORTED;
 }
 
+bool recovery_reaches(const struct election_replica *r)
+{
+        return has_reported(r) || (r->alive && !(r->sick && health_is_unresponsive(r->health)));
+}
+
 static struct survey survey_of(const struct election_input *in)
 {
         struct survey s = {.in = in, .highest_epoch = in->leader_epoch};
@@ -225,7 +230,7 @@ static bool elect(const struct election_replica *r, enum recovery_verdict verdic
 static bool await_reports(const struct survey *s, replica_filter filter, struct recovery *ret)
 {
         for_each_replica (r, s->in)
-                if (r->alive && r->reports && !has_reported(r) && filter(s, r))
+                if (recovery_reaches(r) && r->reports && !has_reported(r) && filter(s, r))
                         ret->awaited[ret->n_awaited++] = r->id;
         ret->verdict = RECOVERY_REPORTS_DUE;
         return ret->n_awaited > 0;
@@ -234,7 +239,7 @@ static bool await_reports(const struct survey *s, replica_filter filter, struct 
 static bool await_brokers(const struct survey *s, replica_filter filter, struct recovery *ret)
 {
         for_each_replica (r, s->in)
-                if ((!r->alive || (!is_electable(r) && !r->reports)) && filter(s, r))
+                if ((!recovery_reaches(r) || (!is_electable(r) && !r->reports)) && filter(s, r))
                         ret->awaited[ret->n_awaited++] = r->id;
         ret->verdict = RECOVERY_WAITING;
         return ret->n_awaited > 0;

@@ -24,6 +24,10 @@ struct recovery {
         int32_t awaited[ZNODE_MAX_REPLICAS];
 };
 
+/* Whether @r is online. A broker whose disk hangs stays registered and never reports its logs, so it counts
+ * as offline once it has stepped down. */
+bool recovery_reaches(const struct election_replica *r);
+
 /* Precondition: no ISR member can lead without having restarted. */
 void recovery_decide(const struct election_input *in, struct recovery *ret);
 

@@ -89,7 +89,14 @@ static void an_offline_replica_is_awaited_unless_the_other_logs_are_empty(void *
         assert_int_equal(elected(&f), 0);
         assert_int_equal(f.out.n_isr, 2);
         assert_int_equal(f.out.eligibility.n, 2);
-        assert_true(f.out.leader_epoch > EPOCH_BLOCK);
+        assert_int_equal(f.out.leader_epoch, epoch_of_found_partition(0));
+        assert_true(f.out.leader_epoch + EPOCH_BLOCK <= epoch_of_found_partition(1));
+
+        f.replicas[2].alive = true;
+        assert_int_equal(elected(&f), -1);
+        f.replicas[2].sick = true;
+        f.replicas[2].health = HEALTH_DISK_HUNG;
+        assert_int_equal(elected(&f), 0);
 }
 
 static void a_state_that_has_gone_back_loses_its_leader_and_its_isr(void **state)

@@ -225,6 +225,23 @@ static void an_isr_member_that_may_still_respond_precedes_an_eligible_replica(vo
         assert_int_equal(elected(&f), 0);
 }
 
+static void a_replica_whose_disk_hangs_is_awaited_like_an_offline_one(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        for (int hung = 1; hung < 3; hung++) {
+                given(&f);
+                for (int i = 0; i < 3; i++)
+                        reports(&f, i, i == hung ? LOG_UNREPORTED : LOG_UNVERIFIED, 3, 50, 50);
+                f.replicas[hung].sick = true;
+                f.replicas[hung].health = HEALTH_DISK_HUNG;
+                assert_int_equal(elected(&f), f.replicas[hung].eligible ? -1 : 0);
+                f.in.unclean = true;
+                assert_int_equal(elected(&f), 0);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -234,6 +251,7 @@ int main(void)
                 cmocka_unit_test(a_higher_watermark_outside_the_eligible_replicas_proves_their_loss),
                 cmocka_unit_test(a_draining_replica_with_the_best_log_is_awaited),
                 cmocka_unit_test(without_all_replicas_each_leader_gets_epochs_of_its_own),
+                cmocka_unit_test(a_replica_whose_disk_hangs_is_awaited_like_an_offline_one),
                 cmocka_unit_test(a_state_older_than_a_log_is_not_trusted),
                 cmocka_unit_test(the_minimum_of_the_leader_decides_which_replicas_stay_eligible),
                 cmocka_unit_test(an_eligible_replica_replaces_a_leader_that_it_cannot_reach),
