@@ -53,10 +53,10 @@ void log_save_cut(struct segment *s, int64_t position, int64_t offset)
                         SL_STR("file", path), SL_INT("bytes", s->size - position));
 }
 
-int64_t partition_log_take_former_end(struct partition_log *l)
+int64_t partition_log_take_committed_end(struct partition_log *l)
 {
-        int64_t end = l->former_end;
+        int64_t end = l->committed_end;
 
-        l->former_end = 0;
+        l->committed_end = 0;
         return end;
 }

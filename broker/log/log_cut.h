@@ -11,5 +11,5 @@ struct segment;
  * failure is only logged, because a broker must start on a full disk. */
 void log_save_cut(struct segment *s, int64_t position, int64_t offset);
 
-/* The offset up to which the log was synced before this start; 0 from the second call on. Control thread. */
-int64_t partition_log_take_former_end(struct partition_log *l);
+/* The high watermark that was checkpointed before this start; 0 from the second call on. Control thread. */
+int64_t partition_log_take_committed_end(struct partition_log *l);

@@ -302,9 +302,12 @@ int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *sto
         /* The checkpoint is written before an epoch's first batch. A gap is normal only after compaction. */
         flipped = (epoch >= 0 && last.leader_epoch > epoch && differ_in_one_bit(last.leader_epoch, epoch)) ||
                   (differ_in_one_bit(last.base_offset, expected) && !may_have_gaps(l));
+        /* However many bits differ: a batch ended at the recovery point, so no gap can reach beyond it. */
+        flipped |= last.base_offset > expected && expected < l->synced_end &&
+                   last.last_offset >= l->synced_end && !may_have_gaps(l);
         if (!flipped)
                 return 0;
-        if (expected < l->former_end)
+        if (expected < l->synced_end)
                 log_save_cut(s, last.position, expected);
         slog_warning("log-cut", "truncated the log at a batch with a wrong offset or leader epoch",
                      SL_STR("dir", l->dir), SL_INT("end_offset", expected), SL_INT("bytes_cut", last.size),

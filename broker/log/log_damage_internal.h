@@ -31,7 +31,7 @@ int log_insert_placeholder(struct partition_log *l, size_t at, int64_t base_offs
         must_check;
 /* Whether @b has the right CRC, and the leader epoch that @epochs have for its offsets. */
 bool log_batch_is_sound(const struct record_batch *b, const struct epoch_cache *epochs);
-/* After recovery: truncates the last batch if one bit of its base offset or leader epoch has flipped.
+/* After recovery: truncates the last batch if its base offset or leader epoch is evidently corrupt.
  * @stored: the epoch checkpoint. */
 int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *stored) must_check;
 /* After recovery: marks the last batch as damaged if the epoch checkpoint contradicts it. */

@@ -204,7 +204,8 @@ static int load_one(const struct log_manager *m, struct managed_log *l)
         if (r < 0)
                 return r;
         l->hw = saved ? MIN(saved->at[CHECKPOINT_HW], partition_log_end_offset(l->log)) : 0; /* KAFKA-539 */
-        l->continuity.damaged = saved && saved->at[CHECKPOINT_HW] > l->hw;
+        l->log->committed_end = saved ? saved->at[CHECKPOINT_HW] : 0;
+        l->continuity.damaged = l->log->committed_end > l->hw;
         return log_load_purge(l->log, l->hw);
 }
 

@@ -149,7 +149,7 @@ static int accept_batch(struct scan *sc, struct segment *s, const struct batch_m
         segment_note_batch(s, b);
         sc->last_epoch = MAX(sc->last_epoch, b->leader_epoch);
         sc->end = b->last_offset + 1;
-        sc->in_synced &= sc->end != sc->l->former_end;
+        sc->in_synced &= sc->end != sc->l->synced_end;
         return 0;
 }
 
@@ -321,7 +321,7 @@ static int recover(struct partition_log *l, int64_t recovery_point, int64_t gaps
         /* The batches say which epochs there are from here on. */
         (void)epoch_cache_truncate_from_end(&l->epochs, sc.end);
         sc.last_epoch = epoch_before(l, sc.end);
-        sc.in_synced = sc.end < l->former_end;
+        sc.in_synced = sc.end < l->synced_end;
         sc.window = malloc(SCAN_WINDOW);
         r = sc.window ? scan_segments(&sc, first) : -ENOMEM;
         free(sc.window);
@@ -556,8 +556,7 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
         if (r < 0)
                 return r;
         atomic_store(&l->start_offset, l->segments.items[0]->base_offset);
-        l->former_end = recovery_point;
-        l->is_erased = files.has_erased_mark;
+        l->synced_end = recovery_point;
         r = load_epochs(l, &known_start);
         if (r == 0 && !clean)
                 r = log_accept_gaps(l, recovery_point, swapped, &gaps_end);

@@ -1,6 +1,5 @@
 #include "replica/erased_replicas.h"
 
-#include "log/log_erased.h"
 #include "wire/error.h"
 #include "wire/update_metadata.h"
 
@@ -8,7 +7,6 @@ static void stop(struct replica_manager *m, struct partition *p)
 {
         if (partition_stop(p, -1) != KAFKA_NONE)
                 return; /* it is offline, and serves nothing */
-        partition_log_set_erased(p->log, true);
         fetchers_want(fetchers_of(m->fetchers, p), p, -1, -1);
         replica_check_waiting(p);
 }
@@ -83,8 +81,7 @@ int32_t erased_replica_next_epoch(struct partition *p, const struct partition_as
         int32_t known = p->leader_epoch;
         pthread_mutex_unlock(&p->lock);
 
-        bool may_be_overtaken =
-                known == a->leader_epoch && a->leader >= 0 && !partition_log_is_erased(p->log);
+        bool may_be_overtaken = known == a->leader_epoch && a->leader >= 0;
 
         return may_be_overtaken || known == INT32_MAX ? 0 : known + 1;
 }

@@ -1,7 +1,6 @@
 /* The replicas of a topic whose znodes another program has removed or replaced. No StopReplica follows, so
- * their leader would keep accepting writes, and no drain could move it. They stop, and their logs are marked
- * (log/log_erased.h) until they have a leader again. controller/model/history_core.h describes that return.
- * Control thread. */
+ * their leader would keep accepting writes, and no drain could move it. They stop, and keep their logs.
+ * controller/model/history_core.h describes how they resume. Control thread. */
 #pragma once
 
 #include "replica/replica_internal.h"

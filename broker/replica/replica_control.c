@@ -8,7 +8,6 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "log/log_cut.h"
-#include "log/log_erased.h"
 #include "replica/backlog.h"
 #include "replica/erased_replicas.h"
 #include "replica/last_records.h"
@@ -262,13 +261,12 @@ static void update_transfer(struct partition *p, const struct order *o)
 }
 
 /* The partition has a leader. A follower gets back what its start could not find, but a leader cannot. */
-static void resume_log(struct partition *p, enum partition_outcome outcome, int64_t end_offset)
+static void report_lost_end(struct partition *p, enum partition_outcome outcome, int64_t end_offset)
 {
-        int64_t former_end = partition_log_take_former_end(p->log);
+        int64_t committed_end = partition_log_take_committed_end(p->log);
 
-        if (outcome == PARTITION_LEADS && former_end > end_offset)
-                repairer_report_loss(p, end_offset, former_end);
-        partition_log_set_erased(p->log, false);
+        if (outcome == PARTITION_LEADS && committed_end > end_offset)
+                repairer_report_loss(p, end_offset, committed_end);
 }
 
 static int16_t carry_out(struct replica_manager *m, const struct order *o)
@@ -296,7 +294,7 @@ static int16_t carry_out(struct replica_manager *m, const struct order *o)
         if (error == KAFKA_STALE_CONTROLLER_EPOCH)
                 o->response->next_leader_epoch = erased_replica_next_epoch(p, &o->assignment);
         if (error == KAFKA_NONE && o->assignment.leader >= 0)
-                resume_log(p, outcome, end_offset);
+                report_lost_end(p, outcome, end_offset);
         /* In this order, because the verifier records damage before it clears the other flag. */
         o->response->unverified = atomic_load(&p->unverified);
         o->response->damaged = atomic_load(&p->damaged);
@@ -556,14 +554,15 @@ static void drop_stray(struct replica_manager *m, const struct update_metadata_r
         if (ids_contain(s->replicas.items, s->replicas.n, m->options.broker_id))
                 return;
         p = s->leader >= 0 ? replica_find(m, t->topic_name, s->partition_index) : NULL;
-        /* The assignment was written by hand and nothing was copied, so this log may be the only one. */
-        if (p && partition_log_is_erased(p->log))
-                return;
         /* A broker without a session misses its StopReplica, too. It would follow for ever and never be in
          * sync. */
         if (p && partition_follows_before(p, s->leader_epoch))
                 (void)stop_one(m, &(struct stop){t->topic_name, s->partition_index, -1, false});
         if (!p || uuid_is_zero(&t->topic_id) || !partition_is_unclaimed(p, &t->topic_id, s->leader_epoch))
+                return;
+        /* Then the znode was restored without this broker. Nothing was copied, so its log may be the only
+         * one. */
+        if (t->never_reassigned && !partition_log_is_blank(p->log))
                 return;
         error = stop_one(m, &(struct stop){t->topic_name, s->partition_index, -1, true});
         slog_notice("stray-replica", "deleting a replica that was reassigned to other brokers",

@@ -25,6 +25,7 @@ struct update_metadata_request_topic_state {
         struct wire_str topic_name;                                                  /* v5+ */
         struct uuid topic_id;                                                        /* v7+ */
         WIRE_ARRAY(struct update_metadata_request_partition_state) partition_states; /* v5+ */
+        bool never_reassigned; /* Stepdown's tagged field, v6+: since its znode was created */
 };
 
 struct update_metadata_request_endpoint {

@@ -57,8 +57,9 @@ class ErasedTopics(ClusterCase):
 
     def wait_leaders(self, leaders):
         def knows(broker):
-            with Link(broker, 60) as link:
+            with contextlib.suppress(EOFError), Link(broker, 60) as link:  # it closes until it has all metadata
                 return [p["leader"] for p in link.metadata([self.topic])["topics"][0]["partitions"]] == leaders
+            return False
 
         c.wait_for(f"the replicas know the leaders {leaders}", lambda: all(map(knows, self.replicas)))
 
@@ -164,17 +165,18 @@ class ErasedTopics(ClusterCase):
         self.wait_served()
 
     def test_a_wrong_assignment_deletes_no_log(self):
+        """Not even on a broker that never saw the topic vanish."""
+        self.change_leader()
         self.erase()
         wrong = json.loads(self.assignment) | {"partitions": {p: [self.controller.id] for p in "01"}}
         self.zk.create(self.path, json.dumps(wrong).encode())
-        self.wait_leaders([self.controller.id] * 2)
-        self.leaders_may_move = True
+        self.replicas[1].stop()
         for broker in self.replicas:
-            broker.stop()
             broker.start()
         self.wait_leaders([self.controller.id] * 2)
         delete_tree(self.zk, self.path)
         self.wait_leaders([])
+        self.assertTrue(all((b.dir / f"data/{self.topic}-1").exists() for b in self.replicas))
         self.restore([(self.path, self.assignment)])
 
     def test_the_states_of_a_replacement_elect_no_stale_replica(self):

@@ -275,6 +275,8 @@ int request_um(struct controller *c, const struct ctx_broker *to, struct ctx_par
                                         .topic_name = wire_str(sorted[i]->topic->name),
                                         .topic_id = sorted[i]->topic->id,
                                         .partition_states = {&states[i], 0},
+                                        /* A reassignment writes the znode at its start and at its end. */
+                                        .never_reassigned = sorted[i]->topic->version < 2,
                                 };
                 if (fill_um(sorted[i], a, &states[i]) < 0)
                         return -ENOMEM;

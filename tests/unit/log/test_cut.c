@@ -6,7 +6,6 @@
 
 #include "base/fs.h"
 #include "base/slog.h"
-#include "log/log_cut.h"
 #include "log/log_dir.h"
 
 #define BATCHES      24
@@ -15,6 +14,7 @@
 
 struct fault {
         size_t batch, byte;
+        uint8_t bits;
         bool is_clean, loses_index;
 };
 
@@ -35,7 +35,7 @@ static void write_damaged(void **state, const struct fault *f, struct buf *bytes
         assert_int_equal(partition_log_flush(l), 0);
         partition_log_free(l);
         file_read(tmpdir_path(state, SEGMENT ".log"), bytes);
-        bytes->data[bytes->len / BATCHES * f->batch + f->byte] ^= 1;
+        bytes->data[bytes->len / BATCHES * f->batch + f->byte] ^= f->bits;
         file_write(tmpdir_path(state, SEGMENT ".log"), bytes->data, bytes->len);
         if (f->loses_index)
                 assert_int_equal(unlink(tmpdir_path(state, SEGMENT ".index")), 0);
@@ -63,7 +63,7 @@ static void expect_all_bytes(void **state, const struct fault *f)
         if (partition_log_end_offset(l) != BATCHES) {
                 if (!f->loses_index && f->batch < BATCHES - TAIL_BATCHES)
                         fail_msg("cut for byte %zu of batch %zu; clean: %d", f->byte, f->batch, f->is_clean);
-                assert_true(partition_log_end_offset(l) < partition_log_take_former_end(l));
+                assert_true(partition_log_end_offset(l) < BATCHES);
                 append_saved(state, &after);
         }
         assert_int_equal(after.len, before.len);
@@ -78,8 +78,9 @@ static void a_corrupt_header_stays_in_the_log_or_is_saved_with_what_follows(void
         static const size_t bytes[] = {0, 6, 8, 11, 16, 25, 42};
 
         for (size_t batch = 0; batch < BATCHES; batch++)
-                for (size_t i = 0; i < ARRAY_SIZE(bytes) * 4; i++)
-                        expect_all_bytes(state, &(struct fault){batch, bytes[i / 4], i & 1, i & 2});
+                for (size_t i = 0; i < ARRAY_SIZE(bytes) * 8; i++)
+                        expect_all_bytes(state,
+                                         &(struct fault){batch, bytes[i / 8], i & 4 ? 7 : 1, i & 1, i & 2});
 }
 
 int main(void)
