@@ -145,6 +145,14 @@ class Replication(ClusterCase):
         c.wait_for("the old files are gone", lambda: not self.files(3, "away", 0))
         self.assertTrue(self.files(3, "away", 1))
 
+    def test_an_offline_partition_moves_when_its_crashed_broker_returns(self):
+        self.place("offline", [[3]], min_isr=1)
+        self.cluster[3].kill(missed=True)
+        c.wait_for("it has no leader", lambda: (ps := self.cluster.partitions("offline")) and ps[0]["leader"] < 0)
+        self.ok("reassign", "--manual-assignment-json-file", self.plan("offline", {0: [1, 2]}), "--execute")
+        self.cluster[3].start()
+        self.wait_replicas("offline", {0: [1, 2]})
+
     def test_a_whole_new_set_of_brokers_through_zookeeper(self):
         self.place("whole", [[1, 2]])
         plan = self.plan("whole", {0: [3, 4]})

@@ -24,6 +24,7 @@ SETTINGS = {
     "erase_topic": (1, {}),
     "missed_deletion": (3, {"away": ABSENCES}),
     "excessive_minimum": (1, {}),
+    "move_offline_partition": (1, {}),
 }
 
 
@@ -144,6 +145,17 @@ class SettingsFaults(StorageFaults):
             require(record.get("unprotected"), f"a stop that ends all writes is recorded as {record}")
             self.loaded.terminate(leader)
             leader.start()
+
+    def move_offline_partition(self):
+        """Its recovery needs log reports from replicas that were added while it had no leader."""
+        with self.temporary_topic(1) as (topic, leader):
+            offset, plan = append(leader, topic, b"before"), self.cluster.dir / "move.json"
+            target = next(b for b in self.cluster.brokers if b is not leader)
+            plan.write_text(json.dumps(
+                {"version": 1, "partitions": [{"topic": topic, "partition": 0, "replicas": [target.id]}]}))
+            with self.absence(leader, "kill"):
+                self.command("reassign", "--manual-assignment-json-file", plan, "--execute")
+            require(append(target, topic, b"after") > offset, "the move has lost a record")
 
     def expect_protected_restart(self):
         (broker,) = self.choose("one")

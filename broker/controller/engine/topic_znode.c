@@ -85,7 +85,10 @@ static int change_partition(struct controller *c, struct ctx_partition *p, const
                 list_push_back(&c->moving, &p->moving);
         p->renew = p->renew || !p->finishing;
         p->finishing = false;
-        sender_announce_metadata(c, p);
+        if (p->leader < 0) /* no new epoch comes before the added replicas have reported their logs */
+                sender_announce(c, p, -1);
+        else
+                sender_announce_metadata(c, p);
         writer_mark(c, p, WRITER_NORMAL);
         return 0;
 }

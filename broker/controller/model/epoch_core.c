@@ -2,8 +2,6 @@
 
 #include <assert.h>
 
-#define FOUND_BLOCKS 1000
-
 int32_t epoch_before_recovery(const struct election_input *in, int32_t leader, int32_t highest)
 {
         int32_t n_assigned = 0, turn = 0, block = MAX(highest, 0) / EPOCH_BLOCK + 2;
@@ -25,10 +23,4 @@ int32_t epoch_before_recovery(const struct election_input *in, int32_t leader, i
                 block++;
         assert(block * EPOCH_BLOCK > highest + EPOCH_BLOCK);
         return block * EPOCH_BLOCK - 1;
-}
-
-int32_t epoch_of_found_partition(int32_t leader)
-{
-        /* Above the blocks that recoveries have usually opened, and far below ZNODE_MAX_EPOCH. */
-        return (FOUND_BLOCKS + leader % FOUND_BLOCKS) * EPOCH_BLOCK;
 }

@@ -16,6 +16,3 @@
 
 /* The epoch before the new one. @highest: of the partition state and the reported logs. */
 int32_t epoch_before_recovery(const struct election_input *in, int32_t leader, int32_t highest);
-/* The first epoch of a partition whose reported logs are all empty (history_core.h). A broker that is offline
- * or was left out of the assignment may have another history, so the leader opens a block by its ID. */
-int32_t epoch_of_found_partition(int32_t leader);
