@@ -146,6 +146,12 @@ class ErasedTopics(ClusterCase):
         self.assertEqual(self.controller.metric(NEW_ELECTIONS), started_empty)
         self.assertGreater(started_empty, 0)
 
+    def test_a_topic_that_is_new_in_zookeeper_begins_at_epoch_0(self):
+        """Running clients would stall if it were created again with a lower epoch."""
+        self.zk.create(f"{self.path}-new", self.without_id())
+        c.wait_for("it is served", lambda: self.write(f"{self.topic}-new"))
+        self.assertEqual(json.loads(self.zk.get(f"{self.path}-new/partitions/1/state"))["leader_epoch"], 0)
+
     def test_restored_before_any_broker_has_noticed(self):
         self.change_leader()
         self.replicas[0].start()
@@ -170,7 +176,7 @@ class ErasedTopics(ClusterCase):
         self.erase()
         wrong = json.loads(self.assignment) | {"partitions": {p: [self.controller.id] for p in "01"}}
         self.zk.create(self.path, json.dumps(wrong).encode())
-        self.replicas[1].stop()
+        self.replicas[1].kill(missed=True)
         for broker in self.replicas:
             broker.start()
         self.wait_leaders([self.controller.id] * 2)

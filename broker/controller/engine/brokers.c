@@ -103,7 +103,7 @@ static void on_dead(struct controller *c, struct ctx_broker *b)
                 if (p->leader == b->id && p->state == PARTITION_ONLINE)
                         partition_set_state(c, p, PARTITION_OFFLINE);
                 /* What is being written may name it, too. */
-                if (p->has_state && (ctx_in_isr(p, b->id) || p->in_flight || p->leader < 0))
+                if (ctx_in_isr(p, b->id) || p->in_flight || p->leader < 0)
                         writer_mark(c, p, WRITER_URGENT);
         }
         /* Last: a partition it could not hand over is now an ordinary case of a dead leader. */

@@ -61,11 +61,30 @@ void recovery_on_state_written(struct ctx_partition *p, const struct election_re
                 p->slots[i].bounced = true;
         if (result->is_reset && p->leader_epoch >= p->reset_epoch)
                 p->reset_epoch = 0;
-        if (result->new_history && result->kind != ELECTION_NEW && p->n_slots > 1)
+        if (result->new_history && p->n_slots > 1)
                 slog_warning("partition-recovered-unclean",
                              "elected the most complete replica; acknowledged records may be lost",
                              SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
                              SL_INT("leader", p->leader), SL_STR("kind", election_kind_name(result->kind)));
+}
+
+bool recovery_needs_first_report(const struct ctx_partition *p, const struct ctx_slot *slot)
+{
+        /* A read or write that is in flight may still bring a state. */
+        return !p->has_state && !p->in_flight && p->may_have_logs && ctx_broker_reports(slot->broker) &&
+               slot->report.integrity == LOG_UNREPORTED;
+}
+
+void recovery_request_first_reports(struct ctx_partition *p)
+{
+        for (uint16_t i = 0; i < p->n_slots; i++) {
+                struct sender *s = p->slots[i].broker->sender;
+
+                if (s && recovery_needs_first_report(p, &p->slots[i])) {
+                        sender_push_lai(s, p);
+                        sender_kick(s);
+                }
+        }
 }
 
 void recovery_on_report(struct controller *c, struct ctx_partition *p, struct ctx_slot *slot,
@@ -74,14 +93,14 @@ void recovery_on_report(struct controller *c, struct ctx_partition *p, struct ct
         const struct log_report *log = &response->log;
 
         /* Only written states are sent, so this replica has seen one that ZooKeeper no longer has. */
-        if (p->has_state && response->next_leader_epoch > p->leader_epoch &&
+        if (response->next_leader_epoch > MAX(p->leader_epoch, 0) &&
             response->next_leader_epoch < ZNODE_MAX_EPOCH) {
                 p->reset_epoch = MAX(p->reset_epoch, response->next_leader_epoch);
                 writer_mark(c, p, WRITER_URGENT);
         }
         if (log->integrity <= LOG_UNREPORTED || log->integrity >= N_LOG_INTEGRITIES ||
             log->last_epoch >= ZNODE_MAX_EPOCH || p->leader >= 0 ||
-            response->log_leader_epoch != p->leader_epoch)
+            response->log_leader_epoch != recovery_request_epoch(p))
                 return;
         slot->report = *log;
         writer_mark(c, p, WRITER_URGENT);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "controller/engine/controller_internal.h"
+#include "controller/engine/recovery.h"
 #include "wire/leader_and_isr.h"
 #include "wire/stop_replica.h"
 #include "wire/update_metadata.h"
@@ -115,10 +116,10 @@ static int fill_lai(const struct ctx_broker *to, struct ctx_partition *p, struct
                 .partition_index = p->number,
                 .controller_epoch = p->controller_epoch,
                 .leader = p->leader,
-                .leader_epoch = p->leader_epoch,
+                .leader_epoch = recovery_request_epoch(p),
                 .isr = {p->isr, p->n_isr},
                 .partition_epoch = p->version,
-                .is_new = s && s->is_new,
+                .is_new = !p->has_state || (s && s->is_new),
                 .report_log = p->leader < 0,
                 .in_sync_epoch = s && p->leader < 0 ? s->in_sync_epoch : 0,
                 .unclean_epoch = p->unclean_epoch,

@@ -560,8 +560,8 @@ static bool wanted(const struct sender *s, enum kind k, struct ctx_partition *p)
                 return false;
         slot = ctx_slot(p, s->broker->id);
         if (k == KIND_LAI)
-                return slot && p->has_state && !p->unreadable && p->reset_epoch == 0 && !p->topic->deleting &&
-                       !reassign_is_leaving(p, slot);
+                return slot && (p->has_state || recovery_needs_first_report(p, slot)) && !p->unreadable &&
+                       p->reset_epoch == 0 && !p->topic->deleting && !reassign_is_leaving(p, slot);
         if (slot && slot->delete_sent && reassign_is_leaving(p, slot))
                 return true;
         return slot && (p->topic->deleting || (slot->stop_sent && p->leader != s->broker->id)); /* R20 */

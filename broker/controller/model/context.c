@@ -617,7 +617,7 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         .slow = s->slow && p->move.state != MOVE_READY,
                         .leaving = p->finishing && s->removing,
                         .eligible = s->eligible,
-                        .reports = s->broker->alive && s->broker->info.min_insync_replicas > 0,
+                        .reports = ctx_broker_reports(s->broker),
                         .min_isr = min_isr_applied_by(s->broker, p->topic),
                         .broker_epoch = s->broker->epoch,
                         .in_sync_epoch = s->in_sync_epoch,

@@ -196,6 +196,11 @@ static inline bool ctx_broker_is_unresponsive(const struct ctx_broker *b)
 {
         return b->health.stepped_down && health_is_unresponsive(b->health.state);
 }
+/* Whether it sends log reports. */
+static inline bool ctx_broker_reports(const struct ctx_broker *b)
+{
+        return b->alive && b->info.min_insync_replicas > 0;
+}
 /* Ascending ids of live brokers. Caller frees. NULL: no memory. */
 int32_t *ctx_alive_ids(const struct ctx *c, int32_t *ret_n) must_check;
 

@@ -179,8 +179,7 @@ static void decide_new(const struct election_input *in, struct election_result *
         for (int i = 1; i < ret->n_isr; i++)
                 if (find(in, ret->isr[i])->rank < find(in, ret->leader)->rank)
                         ret->leader = ret->isr[i];
-        ret->leader_epoch = in->has_state ? epoch_of_found_partition(ret->leader) : 0;
-        ret->new_history = in->has_state;
+        ret->leader_epoch = history_first_epoch(in);
 }
 
 static bool is_better_replacement(const struct election_replica *a, const struct election_replica *b)
@@ -401,16 +400,18 @@ static void decide_alive(const struct election_input *in, const struct election_
 void election_decide(const struct election_input *in, struct election_result *ret)
 {
         const struct election_replica *leader = find(in, in->leader);
+        const enum history_verdict history = history_judge(in);
 
         *ret = (struct election_result){
                 .kind = ELECTION_NONE, .leader = in->leader, .leader_epoch = in->leader_epoch};
-        if (history_is_unknown(in)) {
+        if (history == HISTORY_LOST) {
                 history_reset(in, ret);
                 return;
         }
-        if (!in->has_state || history_is_empty(in))
-                decide_new(in, ret);
-        if (!in->has_state || ret->kind == ELECTION_NEW) {
+        if (!in->has_state) {
+                ret->reports_due = history == HISTORY_REPORTS_DUE;
+                if (!ret->reports_due)
+                        decide_new(in, ret);
                 eligibility_update(in, ret);
                 return;
         }

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "controller/model/epoch_core.h"
 #include "controller/model/recovery_core.h"
 
 /* Apache Kafka and the first release cannot report, and are elected on trust. */
@@ -10,17 +11,28 @@ static bool can_report(const struct election_replica *r)
         return r->assigned && r->reports && recovery_reaches(r);
 }
 
-static bool any_can_report(const struct election_input *in)
+enum history_verdict history_judge(const struct election_input *in)
 {
-        for (int i = 0; i < in->n_replicas; i++)
-                if (can_report(&in->replicas[i]))
-                        return true;
-        return false;
-}
+        enum history_verdict verdict = HISTORY_KNOWN;
+        bool any_registered = false, any_reached = false;
 
-bool history_is_unknown(const struct election_input *in)
-{
-        return in->has_state ? in->reset_epoch > 0 : in->may_have_logs && any_can_report(in);
+        if (in->reset_epoch > 0)
+                return HISTORY_LOST;
+        for (int i = 0; !in->has_state && in->may_have_logs && i < in->n_replicas; i++) {
+                const struct log_report *log = &in->replicas[i].report;
+
+                any_registered |= in->replicas[i].reports;
+                any_reached |= recovery_reaches(&in->replicas[i]);
+                /* A new topic must not wait for an offline broker. */
+                if (!can_report(&in->replicas[i]))
+                        continue;
+                if (log->integrity == LOG_UNREPORTED)
+                        verdict = HISTORY_REPORTS_DUE;
+                else if (log->end_offset > 0 || log->last_epoch >= 0)
+                        return HISTORY_LOST;
+        }
+        /* Their logs may have another topic ID. Only a state stops those replicas, and raises the alerts. */
+        return any_registered && !any_reached ? HISTORY_LOST : verdict;
 }
 
 void history_reset(const struct election_input *in, struct election_result *ret)
@@ -28,7 +40,7 @@ void history_reset(const struct election_input *in, struct election_result *ret)
         *ret = (struct election_result){
                 .kind = ELECTION_LEADERLESS,
                 .leader = -1,
-                .leader_epoch = in->has_state ? MAX(in->reset_epoch, in->leader_epoch + 1) : 0,
+                .leader_epoch = MAX(in->reset_epoch, in->has_state ? in->leader_epoch + 1 : 0),
                 .is_reset = true,
         };
         for (int i = 0; i < in->n_replicas; i++) {
@@ -43,19 +55,12 @@ void history_reset(const struct election_input *in, struct election_result *ret)
         assert(ret->n_isr > 0);
 }
 
-bool history_is_empty(const struct election_input *in)
+int32_t history_first_epoch(const struct election_input *in)
 {
-        if (in->leader >= 0 || in->leader_epoch > 0 || !any_can_report(in))
-                return false;
-        /* A new topic must not wait for an offline broker. Should that one have records, it keeps them:
-         * see epoch_of_found_partition(), and the event truncation-refused. */
-        for (int i = 0; i < in->n_replicas; i++) {
-                const struct log_report *log = &in->replicas[i].report;
-                bool is_unused =
-                        log->integrity != LOG_UNREPORTED && log->end_offset == 0 && log->last_epoch < 0;
-
-                if (can_report(&in->replicas[i]) && !is_unused)
-                        return false;
-        }
-        return true;
+        /* If an offline replica has records after all, another epoch makes it refuse to truncate instead of
+         * diverging. Otherwise it must be 0: clients stall if a topic is created again with lower epochs. */
+        for (int i = 0; in->may_have_logs && i < in->n_replicas; i++)
+                if (!recovery_reaches(&in->replicas[i]))
+                        return EPOCH_BLOCK;
+        return 0;
 }

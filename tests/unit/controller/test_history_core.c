@@ -48,6 +48,7 @@ static void expect_reset(struct fixture *f, int32_t epoch)
         f->in.n_isr = 3;
         for (int i = 0; i < 3; i++) {
                 assert_int_equal(f->out.eligibility.replicas[i].broker_epoch, 0);
+                f->replicas[i].report.integrity = LOG_UNREPORTED;
                 f->replicas[i].bounced = f->replicas[i].eligible = true;
         }
 }
@@ -64,6 +65,8 @@ static void the_only_log_with_records_leads_wherever_it_is(void **state)
         (void)state;
         for (int used = 0; used < 3; used++) {
                 given(&f);
+                assert_int_equal(elected(&f), -1);
+                reports(&f, used, 5);
                 expect_reset(&f, 0);
                 for (int i = 0; i < 3; i++) {
                         assert_int_equal(elected(&f), -1);
@@ -80,23 +83,38 @@ static void an_offline_replica_is_awaited_unless_the_other_logs_are_empty(void *
 
         (void)state;
         given(&f);
-        f.replicas[2].alive = false;
-        expect_reset(&f, 0);
         reports(&f, 0, 0);
-        reports(&f, 1, 5);
-        assert_int_equal(elected(&f), -1);
         reports(&f, 1, 0);
-        assert_int_equal(elected(&f), 0);
-        assert_int_equal(f.out.n_isr, 2);
-        assert_int_equal(f.out.eligibility.n, 2);
-        assert_int_equal(f.out.leader_epoch, epoch_of_found_partition(0));
-        assert_true(f.out.leader_epoch + EPOCH_BLOCK <= epoch_of_found_partition(1));
-
-        f.replicas[2].alive = true;
         assert_int_equal(elected(&f), -1);
         f.replicas[2].sick = true;
         f.replicas[2].health = HEALTH_DISK_HUNG;
         assert_int_equal(elected(&f), 0);
+        f.replicas[2].alive = f.replicas[2].sick = false;
+        assert_int_equal(elected(&f), 0);
+        assert_int_equal(f.out.n_isr, 2);
+        assert_int_equal(f.out.leader_epoch, EPOCH_BLOCK);
+
+        reports(&f, 1, 5);
+        expect_reset(&f, 0);
+        reports(&f, 0, 0);
+        reports(&f, 1, 5);
+        assert_int_equal(elected(&f), -1);
+}
+
+static void a_partition_with_empty_logs_begins_like_any_new_one(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        given(&f);
+        for (int i = 0; i < 3; i++) {
+                assert_int_equal(elected(&f), -1);
+                assert_int_equal(f.out.kind, ELECTION_NONE);
+                reports(&f, i, 0);
+        }
+        assert_int_equal(elected(&f), 0);
+        assert_int_equal(f.out.leader_epoch, 0);
+        assert_int_equal(f.out.n_isr, 3);
 }
 
 static void a_state_that_has_gone_back_loses_its_leader_and_its_isr(void **state)
@@ -122,6 +140,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(the_only_log_with_records_leads_wherever_it_is),
                 cmocka_unit_test(an_offline_replica_is_awaited_unless_the_other_logs_are_empty),
+                cmocka_unit_test(a_partition_with_empty_logs_begins_like_any_new_one),
                 cmocka_unit_test(a_state_that_has_gone_back_loses_its_leader_and_its_isr),
         };
 
