@@ -146,11 +146,20 @@ class ErasedTopics(ClusterCase):
         self.assertEqual(self.controller.metric(NEW_ELECTIONS), started_empty)
         self.assertGreater(started_empty, 0)
 
-    def test_a_topic_that_is_new_in_zookeeper_begins_at_epoch_0(self):
-        """Running clients would stall if it were created again with a lower epoch."""
-        self.zk.create(f"{self.path}-new", self.without_id())
-        c.wait_for("it is served", lambda: self.write(f"{self.topic}-new"))
+    def test_a_topic_that_is_new_in_zookeeper_appears_whole_and_begins_at_epoch_0(self):
+        """Producers would misplace keys, and clients would stall if it were created again with a lower epoch."""
+        topic, slow = f"{self.topic}-new", self.replicas[0]
+        slow.freeze()
+        self.addCleanup(slow.signal, signal.SIGCONT)
+        self.zk.create(f"{self.path}-new", json.dumps(
+            {"version": 1, "partitions": {"0": [self.controller.id], "1": [slow.id, 99]}}).encode())
+        with Link(self.controller, 60) as link:
+            seen = c.wait_for("it appears", lambda: link.metadata([topic])["topics"][0]["partitions"])
+        self.assertEqual(len(seen), 2)
+        slow.signal(signal.SIGCONT)
+        c.wait_for("it is served", lambda: self.write(topic))
         self.assertEqual(json.loads(self.zk.get(f"{self.path}-new/partitions/1/state"))["leader_epoch"], 0)
+        delete_tree(self.zk, f"{self.path}-new")  # broker 99 would never be in sync
 
     def test_restored_before_any_broker_has_noticed(self):
         self.change_leader()

@@ -147,8 +147,8 @@ class SettingsFaults(StorageFaults):
             leader.start()
 
     def move_offline_partition(self):
-        """Its recovery needs log reports from replicas that were added while it had no leader."""
-        with self.temporary_topic(1) as (topic, leader):
+        """Its recovery needs log reports from replicas that were added while it had no leader, and are empty."""
+        with self.temporary_topic(1, unclean_leader_election_enable="true") as (topic, leader):
             offset, plan = append(leader, topic, b"before"), self.cluster.dir / "move.json"
             target = next(b for b in self.cluster.brokers if b is not leader)
             plan.write_text(json.dumps(

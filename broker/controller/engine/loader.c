@@ -128,7 +128,7 @@ static int hold_partitions(struct job *j, struct ctx_topic *t)
 
                 if (!p)
                         continue;
-                p->in_flight = p->may_have_logs = true;
+                p->in_flight = true;
                 ctx_partition_ref(p);
                 j->parts[j->n_parts++] = p;
         }
@@ -343,6 +343,8 @@ static void job_finish(struct controller *c, struct job *j)
         loader_done_fn done = j->done;
 
         for (size_t i = 0; i < j->n_parts; i++) {
+                if (!j->parts[i]->has_state && !j->parts[i]->topic->forgotten)
+                        recovery_on_state_missing(c, j->parts[i]);
                 j->parts[i]->again = true;
                 writer_release(c, j->parts[i]);
         }

@@ -70,21 +70,14 @@ void recovery_on_state_written(struct ctx_partition *p, const struct election_re
 
 bool recovery_needs_first_report(const struct ctx_partition *p, const struct ctx_slot *slot)
 {
-        /* A read or write that is in flight may still bring a state. */
-        return !p->has_state && !p->in_flight && p->may_have_logs && ctx_broker_reports(slot->broker) &&
+        return !p->has_state && p->may_have_logs && ctx_broker_reports(slot->broker) &&
                slot->report.integrity == LOG_UNREPORTED;
 }
 
-void recovery_request_first_reports(struct ctx_partition *p)
+void recovery_on_state_missing(struct controller *c, struct ctx_partition *p)
 {
-        for (uint16_t i = 0; i < p->n_slots; i++) {
-                struct sender *s = p->slots[i].broker->sender;
-
-                if (s && recovery_needs_first_report(p, &p->slots[i])) {
-                        sender_push_lai(s, p);
-                        sender_kick(s);
-                }
-        }
+        p->may_have_logs = true;
+        sender_announce(c, p, -1);
 }
 
 void recovery_on_report(struct controller *c, struct ctx_partition *p, struct ctx_slot *slot,

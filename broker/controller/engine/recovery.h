@@ -13,15 +13,17 @@ struct leader_and_isr_response_partition_error;
 void recovery_on_state_read(struct ctx_partition *p, const struct znode_state *state, int64_t mzxid);
 /* @p has just taken a state that this controller wrote. */
 void recovery_on_state_written(struct ctx_partition *p, const struct election_result *result);
-/* The leader epoch of LeaderAndIsr requests for @p. */
+/* The leader epoch that brokers are told for @p. */
 static inline int32_t recovery_request_epoch(const struct ctx_partition *p)
 {
         return p->has_state ? p->leader_epoch : HISTORY_NO_EPOCH;
 }
 /* Whether @p has no state, and gets none before this replica has reported its log (history_core.h). */
 bool recovery_needs_first_report(const struct ctx_partition *p, const struct ctx_slot *slot);
-/* Request those reports. */
-void recovery_request_first_reports(struct ctx_partition *p);
+/* @p is in its topic's znode without a state, and this controller has not just created it. Queues the
+ * requests for those reports, and its metadata: a producer that saw only some partitions would misplace its
+ * keys. */
+void recovery_on_state_missing(struct controller *c, struct ctx_partition *p);
 /* Take the log report of a LeaderAndIsr response, unless it is missing, invalid or outdated. */
 void recovery_on_report(struct controller *c, struct ctx_partition *p, struct ctx_slot *slot,
                         const struct leader_and_isr_response_partition_error *response);

@@ -555,7 +555,8 @@ static bool wanted(const struct sender *s, enum kind k, struct ctx_partition *p)
         if (is_restored(s, p))
                 return false;
         if (k == KIND_UM)
-                return p->topic->deleting || p->topic->forgotten || (p->has_state && !p->unreadable);
+                return p->topic->deleting || p->topic->forgotten ||
+                       ((p->has_state || p->may_have_logs) && !p->unreadable);
         if (p->topic->forgotten)
                 return false;
         slot = ctx_slot(p, s->broker->id);

@@ -10,6 +10,7 @@
 #include "base/slog.h"
 #include "controller/model/assignment_core.h"
 #include "controller/engine/controller_internal.h"
+#include "controller/engine/recovery.h"
 
 #define POLL_STEPS 1000 /* partitions looked at a tick, in search of a topic that is not watched */
 
@@ -147,7 +148,7 @@ static int follow_znode(struct controller *c, struct ctx_topic *t, const struct 
                                     SL_STR("topic", t->name), SL_INT("partition", a->partition));
                 r = follow(c, t, a->partition, to, a->n_replicas);
                 if (!p && r == 0)
-                        ctx_topic_partition(t, a->partition)->may_have_logs = true;
+                        recovery_on_state_missing(c, ctx_topic_partition(t, a->partition));
         }
         return r;
 }

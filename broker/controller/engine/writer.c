@@ -179,10 +179,8 @@ static bool decide(struct controller *c, struct ctx_partition *p, struct writer_
         settle_unchanged(p);
         p->prefer = p->prefer && in.stay; /* otherwise there was nothing to do */
         p->unclean = p->unclean && !ret->unclean;
-        if (!p->has_state) {
-                recovery_request_first_reports(p);
+        if (!p->has_state)
                 return false;
-        }
         if (!alter_next(c, p, &ret->alter))
                 return false;
         ret->to.n_isr = ret->alter->n_isr;

@@ -90,6 +90,8 @@ static void on_missing(struct controller *c, struct ctx_partition *p, struct wri
                            SL_STR("topic", p->topic->name), SL_INT("partition", p->number));
         p->lost = p->renew = p->has_state && !p->unreadable;
         p->has_state = p->lost;
+        if (p->unreadable)
+                recovery_on_state_missing(c, p);
         p->unreadable = false;
         writer_try_later(c, p);
         writer_release(c, p);

@@ -179,7 +179,7 @@ static void decide_new(const struct election_input *in, struct election_result *
         for (int i = 1; i < ret->n_isr; i++)
                 if (find(in, ret->isr[i])->rank < find(in, ret->leader)->rank)
                         ret->leader = ret->isr[i];
-        ret->leader_epoch = history_first_epoch(in);
+        ret->leader_epoch = 0;
 }
 
 static bool is_better_replacement(const struct election_replica *a, const struct election_replica *b)

@@ -48,6 +48,7 @@ struct election_replica {
         enum broker_voice voice;  /* nothing is handed over to one that has not been heard */
         bool announced, slow;     /* it is the successor of a pending move; it was one, and kept lagging */
         /* For recovery_core.h. */
+        bool adding;     /* by a reassignment */
         bool eligible;   /* as the partition state records it */
         bool reports;    /* its broker sends log reports */
         int32_t min_isr; /* a lower bound of the min.insync.replicas that it applies as leader */
@@ -56,11 +57,12 @@ struct election_replica {
 };
 
 struct election_input {
-        bool has_state;      /* false: a new partition, no state znode yet */
-        bool renew;          /* write a new leader epoch even if nothing else changes (undo of a drain, D2) */
-        bool prefer;         /* the first replica is to lead, if it is fit for it (R54) */
-        bool stay;           /* a live leader is kept for now: its successor is still catching up */
-        bool unclean;        /* unclean.leader.election.enable, or asked for by hand */
+        bool has_state; /* false: a new partition, no state znode yet */
+        bool renew;     /* write a new leader epoch even if nothing else changes (undo of a drain, D2) */
+        bool prefer;    /* the first replica is to lead, if it is fit for it (R54) */
+        bool stay;      /* a live leader is kept for now: its successor is still catching up */
+        bool unclean;   /* unclean.leader.election.enable, or asked for by hand */
+        bool unclean_by_hand;
         bool may_have_logs;  /* this controller did not create it; see history_core.h, also for the next */
         int32_t reset_epoch; /* the state has gone back, and continues here or later; 0: it has not */
         int32_t leader, leader_epoch;

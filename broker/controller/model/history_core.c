@@ -2,7 +2,6 @@
 
 #include <assert.h>
 
-#include "controller/model/epoch_core.h"
 #include "controller/model/recovery_core.h"
 
 /* Apache Kafka and the first release cannot report, and are elected on trust. */
@@ -31,7 +30,7 @@ enum history_verdict history_judge(const struct election_input *in)
                 else if (log->end_offset > 0 || log->last_epoch >= 0)
                         return HISTORY_LOST;
         }
-        /* Their logs may have another topic ID. Only a state stops those replicas, and raises the alerts. */
+        /* Their logs may have another topic ID. A partition without a state would raise no alert. */
         return any_registered && !any_reached ? HISTORY_LOST : verdict;
 }
 
@@ -53,14 +52,4 @@ void history_reset(const struct election_input *in, struct election_result *ret)
                 ret->eligibility.replicas[ret->eligibility.n++] = (struct znode_eligible){.id = r->id};
         }
         assert(ret->n_isr > 0);
-}
-
-int32_t history_first_epoch(const struct election_input *in)
-{
-        /* If an offline replica has records after all, another epoch makes it refuse to truncate instead of
-         * diverging. Otherwise it must be 0: clients stall if a topic is created again with lower epochs. */
-        for (int i = 0; in->may_have_logs && i < in->n_replicas; i++)
-                if (!recovery_reaches(&in->replicas[i]))
-                        return EPOCH_BLOCK;
-        return 0;
 }

@@ -23,5 +23,3 @@ enum history_verdict {
 enum history_verdict history_judge(const struct election_input *in);
 /* Fills all of *ret with the reset state. */
 void history_reset(const struct election_input *in, struct election_result *ret);
-/* The leader epoch with which a new partition begins. */
-int32_t history_first_epoch(const struct election_input *in);

@@ -146,7 +146,11 @@ static bool can_lead(const struct survey *s, const struct election_replica *r)
 /* A drained replica may have stopped following hours ago. */
 static bool can_be_forced(const struct survey *s, const struct election_replica *r)
 {
-        return can_lead(s, r) && !r->draining;
+        /* Its reassignment would finish at once and delete every record, which only the operator may decide.
+         */
+        bool has_copied_nothing = r->adding && has_reported(r) && r->report.end_offset == 0;
+
+        return can_lead(s, r) && !r->draining && (!has_copied_nothing || s->in->unclean_by_hand);
 }
 
 /* An empty log that no second eligible replica confirms may be a new disk whose broker has crashed since. */

@@ -4,7 +4,6 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "controller/model/epoch_core.h"
 #include "controller/model/history_core.h"
 
 /* A partition without a state that the controller has found in ZooKeeper, on the online brokers 0 to 2. */
@@ -92,7 +91,7 @@ static void an_offline_replica_is_awaited_unless_the_other_logs_are_empty(void *
         f.replicas[2].alive = f.replicas[2].sick = false;
         assert_int_equal(elected(&f), 0);
         assert_int_equal(f.out.n_isr, 2);
-        assert_int_equal(f.out.leader_epoch, EPOCH_BLOCK);
+        assert_int_equal(f.out.leader_epoch, 0);
 
         reports(&f, 1, 5);
         expect_reset(&f, 0);

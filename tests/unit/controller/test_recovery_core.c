@@ -242,6 +242,19 @@ static void a_replica_whose_disk_hangs_is_awaited_like_an_offline_one(void **sta
         }
 }
 
+static void an_empty_replica_that_is_being_added_is_forced_only_by_hand(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        given(&f);
+        reports(&f, 2, LOG_UNVERIFIED, -1, 0, 0);
+        f.replicas[2].adding = f.in.unclean = true;
+        assert_int_equal(elected(&f), -1);
+        f.in.unclean_by_hand = true;
+        assert_int_equal(elected(&f), 2);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -252,6 +265,7 @@ int main(void)
                 cmocka_unit_test(a_draining_replica_with_the_best_log_is_awaited),
                 cmocka_unit_test(without_all_replicas_each_leader_gets_epochs_of_its_own),
                 cmocka_unit_test(a_replica_whose_disk_hangs_is_awaited_like_an_offline_one),
+                cmocka_unit_test(an_empty_replica_that_is_being_added_is_forced_only_by_hand),
                 cmocka_unit_test(a_state_older_than_a_log_is_not_trusted),
                 cmocka_unit_test(the_minimum_of_the_leader_decides_which_replicas_stay_eligible),
                 cmocka_unit_test(an_eligible_replica_replaces_a_leader_that_it_cannot_reach),
