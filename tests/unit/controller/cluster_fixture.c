@@ -621,6 +621,8 @@ int16_t leader_proposes(struct cluster *c, const char *topic, const int32_t *isr
 
         (void)state_of(c, topic, 0);
         assert_true(read_state(c, topic, 0, &st, &version));
+        if (st.leader < 0)
+                return KAFKA_LEADER_NOT_AVAILABLE;
         p.leader = st.leader;
         p.leader_epoch = st.leader_epoch;
         p.partition_epoch = version;
