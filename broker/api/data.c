@@ -59,6 +59,17 @@ static void note_fetch_refusals(struct api_request *r, const struct fetch_respon
         }
 }
 
+static void note_listing_refusals(struct api_request *r, const struct list_offsets_response *res)
+{
+        for (int32_t i = 0; i < res->topics.n; i++) {
+                const struct list_offsets_response_topic *t = &res->topics.items[i];
+
+                for (int32_t j = 0; j < t->partitions.n; j++)
+                        note_refusal(r, t->name, t->partitions.items[j].partition_index,
+                                     t->partitions.items[j].error_code);
+        }
+}
+
 static void finish_produce(struct api_request *r, struct replica_response *res)
 {
         if (res && res->failed) {
@@ -345,6 +356,7 @@ static void list_some_offsets(void *userdata)
                         return;
                 }
         }
+        note_listing_refusals(r, l->offsets.response);
         api_reply(r, l->offsets.response);
 }
 

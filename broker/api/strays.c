@@ -26,9 +26,18 @@ static uint64_t hash_of(const char *peer, struct wire_str topic, int32_t partiti
         return hash | 1;
 }
 
-static struct stray *slot_of(struct strays *s, uint64_t who)
+/* The entry of @who, or else the one that it may take. */
+static struct stray *slot_of(struct strays *s, uint64_t who, int64_t now_ms)
 {
-        return &s->slots[(who >> 32) % STRAYS_SLOTS];
+        struct stray *bucket = s->buckets[(who >> 32) % STRAYS_BUCKETS], *vacant = NULL;
+
+        for (size_t i = 0; i < STRAYS_BUCKET_SIZE; i++) {
+                if (bucket[i].who == who)
+                        return &bucket[i];
+                if (!vacant && (bucket[i].who == 0 || now_ms - bucket[i].last_ms >= FORGET_MS))
+                        vacant = &bucket[i];
+        }
+        return vacant ?: &bucket[STRAYS_BUCKET_SIZE - 1];
 }
 
 void strays_init(struct strays *s)
@@ -46,10 +55,11 @@ int64_t strays_refused(struct strays *s, const char *peer, struct wire_str topic
                        int64_t now_ms)
 {
         uint64_t who = hash_of(peer, topic, partition);
-        struct stray *slot = slot_of(s, who);
+        struct stray *slot;
         int64_t refused_ms;
 
         pthread_mutex_lock(&s->lock);
+        slot = slot_of(s, who, now_ms);
         if (slot->who != who || now_ms - slot->last_ms >= FORGET_MS)
                 *slot = (struct stray){.who = who, .first_ms = now_ms};
         slot->last_ms = now_ms;
@@ -68,10 +78,11 @@ bool strays_any(const struct strays *s, int64_t now_ms)
 bool strays_take(struct strays *s, const char *peer, struct wire_str topic, int32_t partition, int64_t now_ms)
 {
         uint64_t who = hash_of(peer, topic, partition);
-        struct stray *slot = slot_of(s, who);
+        struct stray *slot;
         bool astray;
 
         pthread_mutex_lock(&s->lock);
+        slot = slot_of(s, who, now_ms);
         astray = slot->who == who && now_ms - slot->last_ms < FORGET_MS &&
                  slot->last_ms - slot->first_ms >= PATIENCE_MS;
         if (astray)

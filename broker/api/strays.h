@@ -5,7 +5,8 @@
  * is refused here for ever, asks who leads, and hears no news. To learn that nobody leads, for once, makes it
  * let go.
  *
- * Remembers refusals in a table of fixed size: who falls out is noticed a little later. [any thread] */
+ * Remembers refusals in a table of fixed size. When a bucket is full, only its last entry is replaced, so the
+ * others become due and make room. [any thread] */
 #pragma once
 
 #include <pthread.h>
@@ -14,7 +15,8 @@
 
 #include "wire/types.h"
 
-#define STRAYS_SLOTS 4096
+#define STRAYS_BUCKETS     1024
+#define STRAYS_BUCKET_SIZE 8
 
 struct stray {
         uint64_t who; /* a hash of connection, topic and partition; 0: free */
@@ -23,7 +25,7 @@ struct stray {
 
 struct strays {
         pthread_mutex_t lock;
-        struct stray slots[STRAYS_SLOTS];
+        struct stray buckets[STRAYS_BUCKETS][STRAYS_BUCKET_SIZE];
         _Atomic int64_t seen_ms; /* when somebody was last refused for so long that he is one */
 };
 

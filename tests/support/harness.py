@@ -302,7 +302,8 @@ class Load:
     def finish(self):
         """Stop, wait for the end, and return the totals as numbers."""
         self.stop()
-        self.process.wait(timeout=180)
+        if self.process.wait(timeout=180) != 0:  # the totals do not tell a lost record from a stuck consumer
+            print(f"--- load generator ---\n{self.log_file.read_text(errors='replace')[-6000:]}")
         for text in reversed(self.log_file.read_text(errors="replace").splitlines()):
             if text.startswith("loadgen: "):
                 pairs = (pair.split("=", 1) for pair in text[len("loadgen: ") :].split())

@@ -1,19 +1,20 @@
 /* trapped_client: a librdkafka client that can be led into a trap of its own, step by step.
  *
- * It learns that partition 0 has a new leader, and then, before the thread of the old one has let go of the
+ * It learns that a partition has a new leader, and then, before the thread of the old one has let go of the
  * partition, that the old one leads after all. The library takes this for no news, since the partition is
  * still there; and then it goes to the other broker, for ever: from now on what it hears of the leader is
  * compared with the leader that it knows, not with the broker where the partition is (librdkafka#5593). Two
  * brokers of which one hears of a move before the other can do this to a busy client; here a test moves the
  * leader there and back while the thread is held.
  *
- *   trapped_client producer|consumer BOOTSTRAP TOPIC
+ *   trapped_client producer|consumer BOOTSTRAP TOPIC PARTITIONS
  *
  * Reads commands from stdin, a line each, and answers each with "ok" or "timeout":
  *   hold ID       stop the thread of broker ID as soon as it has sent something
- *   learn ID VIA  ask for the topic's metadata until ID leads the partition; VIA is not the broker held
+ *   learn ID VIA  ask for the topic's metadata until ID leads every partition; VIA is not the broker held
+ *   rewind        make the consumer list its offsets, as it does when it starts
  *   release       let the thread go on
- *   pass          a message is acknowledged, or read */
+ *   pass          a message of each partition is acknowledged, or read */
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -32,7 +33,7 @@ struct client {
         rd_kafka_t *rk;
         rd_kafka_topic_t *topic;
         rd_kafka_type_t type;
-        uintptr_t n_sent, acked; /* numbers of messages, from 1 on */
+        int64_t n_partitions, n_sent, n_acked;
 };
 
 static struct {
@@ -66,15 +67,15 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
 
         (void)rk;
         if (m->err == RD_KAFKA_RESP_ERR_NO_ERROR)
-                c->acked = (uintptr_t)m->_private;
+                c->n_acked++;
 }
 
 static void produce(struct client *c)
 {
         char text[] = "message";
 
-        (void)rd_kafka_produce(c->topic, 0, RD_KAFKA_MSG_F_COPY, text, sizeof(text), NULL, 0,
-                               (void *)++c->n_sent);
+        for (int32_t p = 0; p < c->n_partitions; p++, c->n_sent++)
+                (void)rd_kafka_produce(c->topic, p, RD_KAFKA_MSG_F_COPY, text, sizeof(text), NULL, 0, NULL);
 }
 
 static bool hold(struct client *c, const char *id)
@@ -105,6 +106,16 @@ static bool release(struct client *c, const char *argument)
         holding.at[0] = '\0';
         pthread_cond_broadcast(&holding.changed);
         pthread_mutex_unlock(&holding.lock);
+        return true;
+}
+
+/* The library caches the beginning, so only a position that is relative to the end needs ListOffsets. */
+static bool rewind_all(struct client *c, const char *argument)
+{
+        (void)argument;
+        for (int32_t p = 0; p < c->n_partitions; p++)
+                if (rd_kafka_seek(c->topic, p, RD_KAFKA_OFFSET_TAIL(1), PATIENCE_MS))
+                        return false;
         return true;
 }
 
@@ -142,8 +153,9 @@ static bool learn(struct client *c, const char *argument)
                 speak_to(c, via + 1);
                 if (rd_kafka_metadata(c->rk, 0, c->topic, &md, 1000) != RD_KAFKA_RESP_ERR_NO_ERROR)
                         continue; /* it asked the broker whose thread is held after all */
-                learnt = md->topic_cnt == 1 && md->topics[0].partition_cnt > 0 &&
-                         md->topics[0].partitions[0].leader == wanted;
+                learnt = md->topic_cnt == 1 && md->topics[0].partition_cnt == c->n_partitions;
+                for (int32_t p = 0; learnt && p < c->n_partitions; p++)
+                        learnt = md->topics[0].partitions[p].leader == wanted;
                 rd_kafka_metadata_destroy(md);
         }
         return learnt;
@@ -154,15 +166,16 @@ static bool pass(struct client *c, const char *argument)
         int64_t until_ms = clock_mono_ms() + PATIENCE_MS;
         rd_kafka_message_t *m;
         bool passed = false;
+        int32_t n_read = 0;
 
         (void)argument;
         if (c->type == RD_KAFKA_PRODUCER)
                 produce(c);
         while (!passed && clock_mono_ms() < until_ms) {
-                (void)rd_kafka_poll(c->rk, 10);
-                m = c->type == RD_KAFKA_CONSUMER ? rd_kafka_consume(c->topic, 0, 50) : NULL;
-                passed = (c->n_sent > 0 && c->acked == c->n_sent) ||
-                         (m && m->err == RD_KAFKA_RESP_ERR_NO_ERROR);
+                (void)rd_kafka_poll(c->rk, c->type == RD_KAFKA_PRODUCER ? 10 : 0);
+                m = c->type == RD_KAFKA_CONSUMER ? rd_kafka_consume(c->topic, n_read, 50) : NULL;
+                n_read += m && m->err == RD_KAFKA_RESP_ERR_NO_ERROR;
+                passed = (c->n_sent > 0 && c->n_acked == c->n_sent) || n_read == c->n_partitions;
                 if (m)
                         rd_kafka_message_destroy(m);
         }
@@ -172,7 +185,8 @@ static bool pass(struct client *c, const char *argument)
 static const struct {
         const char *name;
         bool (*run)(struct client *c, const char *argument);
-} commands[] = {{"hold", hold}, {"learn", learn}, {"release", release}, {"pass", pass}};
+} commands[] = {
+        {"hold", hold}, {"learn", learn}, {"rewind", rewind_all}, {"release", release}, {"pass", pass}};
 
 static void serve(struct client *c)
 {
@@ -212,15 +226,17 @@ static bool open_client(struct client *c, const char *bootstrap, const char *top
                 return false;
         }
         c->topic = rd_kafka_topic_new(c->rk, topic, NULL);
-        return c->topic && (c->type == RD_KAFKA_PRODUCER ||
-                            rd_kafka_consume_start(c->topic, 0, RD_KAFKA_OFFSET_BEGINNING) == 0);
+        for (int32_t p = 0; c->topic && c->type == RD_KAFKA_CONSUMER && p < c->n_partitions; p++)
+                if (rd_kafka_consume_start(c->topic, p, RD_KAFKA_OFFSET_BEGINNING) < 0)
+                        return false;
+        return c->topic;
 }
 
 int main(int argc, char **argv)
 {
         struct client c = {0};
 
-        if (argc != 4)
+        if (argc != 5 || parse_int64(argv[4], 1, INT32_MAX, &c.n_partitions) < 0)
                 return 2;
         c.type = strcmp(argv[1], "consumer") == 0 ? RD_KAFKA_CONSUMER : RD_KAFKA_PRODUCER;
         if (!open_client(&c, argv[2], argv[3]))

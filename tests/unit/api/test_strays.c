@@ -73,6 +73,29 @@ static void other_partitions_and_clients_are_left_alone(void **state)
         assert_true(strays_take(*state, PEER, wire_str("t"), 7, 13010));
 }
 
+static void more_partitions_than_the_table_holds_are_all_freed(void **state)
+{
+        bool freed[3 * STRAYS_BUCKETS * STRAYS_BUCKET_SIZE] = {0};
+        const int32_t n = ARRAY_SIZE(freed);
+
+        for (int64_t ms = 10000; ms < 40000; ms += 1000) {
+                for (int32_t p = 0; p < n; p++)
+                        if (!freed[p])
+                                strays_refused(*state, PEER, wire_str("t"), p, ms);
+                for (int32_t p = 0; p < n; p++)
+                        freed[p] |= strays_take(*state, PEER, wire_str("t"), p, ms);
+        }
+        for (int32_t p = 0; p < n; p++)
+                assert_true(freed[p]);
+}
+
+static void a_thousand_partitions_keep_their_first_rejection(void **state)
+{
+        for (int64_t ms = 0; ms <= 100; ms += 100)
+                for (int32_t p = 0; p < 1000; p++)
+                        assert_int_equal(strays_refused(*state, PEER, wire_str("t"), p, 10000 + ms), ms);
+}
+
 int main(void)
 {
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
@@ -81,6 +104,8 @@ int main(void)
                 TEST(who_finds_the_leader_soon_hears_the_truth),
                 TEST(two_refusals_with_quiet_between_them_are_two_leaders),
                 TEST(other_partitions_and_clients_are_left_alone),
+                TEST(more_partitions_than_the_table_holds_are_all_freed),
+                TEST(a_thousand_partitions_keep_their_first_rejection),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
