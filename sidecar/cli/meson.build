@@ -41,6 +41,7 @@ cli_lib = static_library('cli', files(
         'kafka/cluster_roster.c',
         'kafka/config_change.c',
         'kafka/elect_leaders.c',
+        'kafka/first_leaders.c',
         'kafka/hidden_topics.c',
         'kafka/json_file.c',
         'kafka/kafka_admin.c',

@@ -161,6 +161,20 @@ class ErasedTopics(ClusterCase):
         self.assertEqual(json.loads(self.zk.get(f"{self.path}-new/partitions/1/state"))["leader_epoch"], 0)
         delete_tree(self.zk, f"{self.path}-new")  # broker 99 would never be in sync
 
+    def test_the_commands_that_write_to_zookeeper_wait_for_the_first_leaders(self):
+        slow = self.replicas[0]
+        self.addCleanup(slow.signal, signal.SIGCONT)
+        for topic, is_frozen in ("prompt", False), ("late", True):
+            if is_frozen:
+                slow.freeze()
+            for p, command in enumerate((("topics", "create", topic), ("partitions", "add", topic, "--partition", 1))):
+                r = self.cluster.client(*command, "--zookeeper", self.cluster.zookeeper, "--replica-assignment-list",
+                                        slow.id, "--timeout", "5s" if is_frozen else "30s")
+                self.assertEqual((r.returncode, "no leader yet" in r.stderr), (0, is_frozen), r.stderr)
+                if not is_frozen:
+                    state = json.loads(self.zk.get(f"/brokers/topics/{topic}/partitions/{p}/state"))
+                    self.assertEqual(state["leader"], slow.id)
+
     def test_restored_before_any_broker_has_noticed(self):
         self.change_leader()
         self.replicas[0].start()

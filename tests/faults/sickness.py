@@ -88,6 +88,8 @@ class Sickness(Faults):
         r = self.cluster.client("topics", "create", topic, "--replica-assignment-list", row,
                                 "--zookeeper", self.cluster.zookeeper)
         require(r.returncode == 0, r.stdout + r.stderr)
+        has_state = any(f"/{topic}/" in path for path in History(self.cluster).states)
+        require(has_state, f"the command has returned before {topic} has a leader: {r.stderr}")
         c.wait_for(f"{topic} has a leader", lambda: (p := self.cluster.partitions(topic)) and not p[0]["offline"],
                    60, POLL_S)
 

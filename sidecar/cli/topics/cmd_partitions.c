@@ -10,6 +10,7 @@
 #include "cli/kafka/cluster.h"
 #include "cli/common/json_out.h"
 #include "cli/kafka/cluster_roster.h"
+#include "cli/kafka/first_leaders.h"
 #include "cli/kafka/placement.h"
 #include "cli/topics/topic_change.h"
 #include "cli/topics/topic_report.h"
@@ -244,6 +245,8 @@ static int add(struct cluster *c, struct partitions_options *o)
                 return by_kafka(c, o, &added);
         if (r == 0)
                 r = zk_cluster_add_partitions(c->zk, o->topic, &added, c->error);
+        if (r == 0)
+                first_leaders_wait(c, o->topic, topic->partitions.n);
         return r < 0 ? cluster_fail(c, r) : succeeded(o, &added);
 }
 

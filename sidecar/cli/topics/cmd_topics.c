@@ -6,6 +6,7 @@
 #include "cli/kafka/cluster.h"
 #include "cli/kafka/config_change.h"
 #include "cli/kafka/cluster_roster.h"
+#include "cli/kafka/first_leaders.h"
 #include "cli/kafka/placement.h"
 #include "cli/kafka/setting_list.h"
 #include "cli/topics/topic_change.h"
@@ -211,6 +212,8 @@ static int create_by_zookeeper(struct cluster *c, const struct topics_options *o
                 r = uuid_random(&w->assignment.id);
         if (r == 0)
                 r = zk_cluster_create_topic(c->zk, o->topic, &w->assignment, &w->config);
+        if (r == 0)
+                first_leaders_wait(c, o->topic, 0);
         if (r == -EEXIST) {
                 (void)snprintf(error, sizeof(error), "topic %s already exists", o->topic);
                 return report(o, "creation", KAFKA_TOPIC_ALREADY_EXISTS, wire_str(error));
