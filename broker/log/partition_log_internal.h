@@ -73,8 +73,8 @@ struct partition_log {
         struct log_purge stored_purge;    /* ahead of @purge while a compaction prepares its swap */
         atomic_bool has_purge_file;
 
-        int64_t synced_end,
-                committed_end; /* the checkpointed recovery point and high watermark at the load */
+        /* The checkpointed recovery point and high watermark at the load. */
+        int64_t synced_end, committed_end;
 
         atomic_bool has_set_aside;
         /* It was set aside in this broker epoch, and is whole again at this end offset; -1: it was not. */

@@ -39,10 +39,6 @@ class Overdue(Ledger):
 
 
 class SettingsFaults(StorageFaults):
-    def command(self, *arguments, check=True):
-        r = self.cluster.client(*arguments, "--bootstrap", self.cluster.controller().address)
-        require(r.returncode == 0 or not check, f"{arguments}: {r.stderr}")
-
     def set_retention(self, layer, keeps):
         """One layer at a time keeps the overdue record."""
         key = "retention.ms" if layer == "topic" else "log.retention.ms"

@@ -165,8 +165,11 @@ class StorageFaults(Faults):
         """Yields its name and its leader. No stop is protected while it exists."""
         self.cluster.create_topic(topic := f"temporary{next(self.kept.numbers)}", 1, replicas, **settings)
         yield topic, self.cluster[self.cluster.partitions(topic)[0]["leader"]]
-        r = self.cluster.client("topics", "delete", topic, "--bootstrap", self.cluster.bootstrap)
-        require(r.returncode == 0, r.stderr)
+        self.command("topics", "delete", topic)
+
+    def command(self, *arguments, check=True):
+        r = self.cluster.client(*arguments, "--bootstrap", self.cluster.controller().address)
+        require(r.returncode == 0 or not check, f"{arguments}: {r.stderr}")
 
     # --- the faults ---
 

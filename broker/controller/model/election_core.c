@@ -365,7 +365,7 @@ static bool replace_unresponsive(const struct election_input *in, const struct e
 {
         const struct election_replica *r;
 
-        if (!leader->sick || !health_is_unresponsive(leader->health))
+        if (!election_is_unresponsive(leader))
                 return false;
         r = recovery_eligible_successor(in);
         if (!r)

@@ -56,6 +56,12 @@ struct election_replica {
         struct log_report report;            /* of the current leader epoch and broker epoch */
 };
 
+/* Its broker has stepped down, and stays registered although it serves nothing. */
+static inline bool election_is_unresponsive(const struct election_replica *r)
+{
+        return r->sick && health_is_unresponsive(r->health);
+}
+
 struct election_input {
         bool has_state; /* false: a new partition, no state znode yet */
         bool renew;     /* write a new leader epoch even if nothing else changes (undo of a drain, D2) */

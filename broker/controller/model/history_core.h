@@ -11,8 +11,8 @@
 
 #include "controller/model/election_core.h"
 
-#define HISTORY_NO_EPOCH                                                                                     \
-        (-1) /* the leader epoch of a request for log reports that precedes the first state */
+/* The leader epoch of a request for log reports that precedes the first state. */
+#define HISTORY_NO_EPOCH (-1)
 
 enum history_verdict {
         HISTORY_KNOWN,       /* the state describes the logs, or the partition is new */

@@ -98,7 +98,7 @@ static bool has_reported(const struct election_replica *r)
 
 bool recovery_reaches(const struct election_replica *r)
 {
-        return has_reported(r) || (r->alive && !(r->sick && health_is_unresponsive(r->health)));
+        return has_reported(r) || (r->alive && !election_is_unresponsive(r));
 }
 
 static struct survey survey_of(const struct election_input *in)
