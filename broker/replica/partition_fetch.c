@@ -195,7 +195,8 @@ static void check_locked(struct partition *p, const struct partition_fetch *f, b
                 ret->error = KAFKA_OFFSET_OUT_OF_RANGE;
                 return;
         }
-        if (p->env->selects_replicas && p->role == REPLICA_LEADER && f->near.n > 0) {
+        /* In a ZooKeeper outage the followers have no lease either, and would send the consumer back. */
+        if (p->env->selects_replicas && p->role == REPLICA_LEADER && f->near.n > 0 && lease) {
                 ret->read_replica = read_replica_select(&p->leader, f->near, f->offset);
                 ret->redirects = ret->read_replica != p->env->broker_id;
                 if (ret->redirects)

@@ -27,6 +27,11 @@ class OutageCase(RecoveryCase):
 
 
 class Serve(OutageCase):
+    @staticmethod
+    def config(broker):
+        return {**OutageCase.config, "broker.rack": f"rack{broker.id}",
+                "replica.selector.class": "RackAwareReplicaSelector"}
+
     def test_clients_continue_until_the_leader_loses_a_follower(self):
         self.place("idle", [[1, 2, 3]])
         self.place("single", [[1]])
@@ -43,6 +48,9 @@ class Serve(OutageCase):
             self.assert_complete()  # a new idempotent producer and a new consumer
             self.assertEqual(link.produce("idle", k.batch(), acks=1)["error"], NONE)
             self.assertEqual(link.fetch("idle", 0)["hw"], 1)
+            with Link(self.cluster[2]) as follower:
+                self.assertEqual(follower.fetch("idle", 0, rack="rack2")["preferred"], 1)
+            self.assertTrue(link.fetch("idle", 0, rack="rack2")["records"])
 
             self.cluster[2].freeze()
             try:

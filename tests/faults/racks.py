@@ -5,19 +5,22 @@ from controller_history import History
 from faults import Faults, concurrently
 from fleet import rack_of
 from loaded_cluster import require
-from network import NamespacedCluster
+from network import ZOOKEEPER, NamespacedCluster, dropping
+from workloads import Idle
 
 RACKS = {
     "restart_by_rack": (3, {"placement": ("unchanged", "random"), "controller": ("stays", "moves")}),
     "demote": (3, {"then": ("restart", "kill", "move_controller")}),
     "leave": (2, {"by": ("drain", "kill")}),
+    "read_without_zookeeper": (1, {}),
 }
 
 
 class RackedCluster(NamespacedCluster):
     def up(self, brokers, config):
         super().up(brokers,
-                   config=lambda b: config(b) | {"broker.rack": rack_of(b), "drain.slot.max.unavailable": 2})
+                   config=lambda b: config(b) | {"broker.rack": rack_of(b), "drain.slot.max.unavailable": 2,
+                                                 "replica.selector.class": "RackAwareReplicaSelector"})
 
 
 class RackFaults(Faults):
@@ -43,6 +46,16 @@ class RackFaults(Faults):
             self.loaded.expect_healthy()
         brokers = self.choose("all")
         concurrently(restart_one, brokers)
+
+    def read_without_zookeeper(self):
+        """A leader and its follower must not send a consumer to each other."""
+        idle = next(w for w in self.loaded.workloads if isinstance(w, Idle))
+        with dropping([(b, ZOOKEEPER) for b in self.cluster.brokers]):
+            c.wait_for("all leases have expired",
+                       lambda: not any(b.request("GET", "/v1/broker")[1]["lease_valid"] for b in self.cluster.brokers))
+            for rack in {rack_of(b) for b in self.cluster.brokers}:
+                records = idle.kcat("-C", "-e", "-q", "-X", f"client.rack={rack}").split()
+                require(len(set(records)) == idle.acked, f"a consumer in {rack} has missed records")
 
     def demote(self, then):
         (broker,) = self.choose("one")

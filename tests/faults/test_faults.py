@@ -26,7 +26,7 @@ from workloads import Commits, Idle, Stream, Workload
 SEEDS = (1, 11, 14, 3, 15, 30, 45, 67, 70, 87, 1022, 3280, 3321)
 SICK_SEEDS = (16, 17, 53, 74, 147, 196)
 PLANNED_SEEDS = (2, 3, 9)
-RACK_SEEDS = (1, 6, 14)
+RACK_SEEDS = (1, 18, 27)
 STORAGE_SEEDS = (22, 207, 19, 34, 43, 72, 434)
 SETTINGS_SEEDS = (28, 1, 56, 151)
 RESTORE_SEEDS = (918, 2, 11, 269)
