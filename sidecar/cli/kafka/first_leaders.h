@@ -5,6 +5,6 @@
 #include "cli/kafka/cluster.h"
 
 /* Waits, for at most --timeout, until the partitions of @topic from number @first on have a state. Without a
- * controller or an online replica there is nothing to wait for. The partitions exist in any case, so the end
- * of the timeout is only a warning on stderr. Requires c->zk. */
+ * controller or an online replica there is nothing to wait for. The partitions exist in any case, so a
+ * missing leader is only a warning on stderr. Requires c->zk. */
 void first_leaders_wait(struct cluster *c, const char *topic, int32_t first);

@@ -187,8 +187,10 @@ class Cases(ClusterCase):
     def command(self, tool, args):
         return [*tool.split(), *(str(self.dir / a) if a in (*FILES, "bad") else a for a in args.split())]
 
-    def scene(self, case):
+    def scene(self, tool, case):
         root = self.zk.cluster(topics=TOPICS, port=self.broker.port)
+        if tool in ("topics create", "partitions add"):  # they would wait for the fake controller's elections
+            self.zk.client.delete(root + "/controller")
         for path, acl in case.acl.items():
             if self.zk.client.get(root + path) is None:
                 self.zk.client.make(root + path)
@@ -199,7 +201,7 @@ class Cases(ClusterCase):
     def check(self, tool, case, *options):
         """As text and as JSON, each on a cluster of its own: most tools change it."""
         for as_json in (False, True):
-            root = self.scene(case)
+            root = self.scene(tool, case)
             where = options or ("--zookeeper", self.zk.address + root)
             r = self.run_tool(*self.command(tool, case.args), *where, *(["--json"] if as_json else []))
             err = case.err.replace("ROOT", root).replace("ZK", self.zk.address).replace("BAD", str(self.dir / "bad"))

@@ -146,7 +146,7 @@ class Topics(ClusterCase):
                                   "message": why})
 
     def test_create_through_zookeeper(self):
-        root = self.zk.cluster(topics=TOPICS)
+        root = self.zk.cluster(controller=None, topics=TOPICS)
         r = self.zookeeper(root, "topics", "create", "--topic", "t", "--partition", 5, "--replica", 2)
         self.expect(r, OK, "creation succeeded!\n", "")
         made = self.zk.read(root + "/brokers/topics/t")
@@ -157,7 +157,7 @@ class Topics(ClusterCase):
         self.assertEqual(self.zk.read(root + "/config/topics/t"), {"version": 1, "config": {}})
 
     def test_create_by_hand_through_zookeeper(self):
-        root = self.zk.cluster(topics=TOPICS)
+        root = self.zk.cluster(controller=None, topics=TOPICS)
         r = self.zookeeper(root, "topics", "create", "--topic", "t", "--replica-assignment-list", "3:1,2:3",
                            "--config", "min.insync.replicas=2")
         self.expect(r, OK, "creation succeeded!\n", "")
@@ -256,14 +256,15 @@ class Partitions(ClusterCase):
 
     def test_through_zookeeper_they_go_on_from_partition_0(self):
         """§1.7: start and shift are the place of partition 0's first replica, here 2 at index 1 of [1, 2, 5]."""
-        root = self.zk.cluster(brokers=(1, 2, 5), topics={"t": [(2, [2, 5], [2, 5]), (5, [5, 1], [5, 1])]})
+        root = self.zk.cluster(brokers=(1, 2, 5), controller=None,
+                               topics={"t": [(2, [2, 5], [2, 5]), (5, [5, 1], [5, 1])]})
         r = self.zookeeper(root, "partitions", "add", "--topic", "t", "--partition", 3)
         self.expect(r, OK, "adding partitions succeeded!\n", "")
         self.assertEqual(self.zk.read(root + "/brokers/topics/t")["partitions"],
                          {"0": [2, 5], "1": [5, 1], "2": [1, 5], "3": [2, 5], "4": [5, 1]})
 
     def test_by_hand_through_zookeeper(self):
-        root = self.zk.cluster(topics=TOPICS)
+        root = self.zk.cluster(controller=None, topics=TOPICS)
         r = self.zookeeper(root, "partitions", "add", "--topic", "a", "--partition", 1, "--replica-assignment-list",
                            "3:1")
         self.expect(r, OK, "adding partitions succeeded!\n", "")
