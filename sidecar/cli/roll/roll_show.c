@@ -25,8 +25,8 @@ static const struct {
         [ROLL_NO_CONTROLLER] = {"no controller is responding", false, false},
         [ROLL_BROKER_GONE] = {"went offline outside this rolling restart", true, false},
         [ROLL_OTHER_DRAIN] = {"is being drained by another client", true, false},
-        [ROLL_OFFLINE] = {"have no leader", false, true},
-        [ROLL_UNDER_REPLICATED] = {"are not in sync", false, true},
+        [ROLL_OFFLINE] = {"offline", false, true},
+        [ROLL_UNDER_REPLICATED] = {"not in sync", false, true},
         [ROLL_UNSAFE] = {"cannot be stopped safely", true, false},
         [ROLL_DRAIN_FAILED] = {"could not transfer its leadership", true, false},
         [ROLL_COMMAND_FAILED] = {"could not be restarted: the command failed", true, false},
@@ -59,8 +59,8 @@ void roll_describe_trouble(const struct roll *r, char *out, size_t size)
         if (troubles[r->trouble].who)
                 (void)snprintf(out, size, "broker %" PRId32 " %s", r->who, text);
         else if (troubles[r->trouble].count)
-                (void)snprintf(out, size, "%" PRId32 " partition%s %s", r->count, r->count == 1 ? "" : "s",
-                               text);
+                (void)snprintf(out, size, "%" PRId32 " %s %s", r->count,
+                               r->count == 1 ? "partition is" : "partitions are", text);
         else
                 (void)snprintf(out, size, "%s", text);
         for (int32_t i = 0; r->trouble != ROLL_NO_TROUBLE && i < r->n; i++)
