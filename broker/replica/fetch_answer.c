@@ -163,7 +163,7 @@ static void read_all(struct fetch_op *op, struct reading *rd)
         for (size_t i = 0; i < op->n_parts; i++) {
                 struct fetch_part *part = op->parts[i];
 
-                if (!part->p || partition_is_confirmed(part->p))
+                if (!part->p || partition_is_confirmed(part->p) || partition_is_replicating(part->p))
                         continue;
                 part->state.error = KAFKA_NOT_LEADER_OR_FOLLOWER;
                 stale |= part->read_n > 0;

@@ -91,6 +91,7 @@ void fetch_entry_ready(struct fetch_entry *e)
 void fetch_entry_delay(struct fetch_entry *e, int64_t ms)
 {
         withdraw(e, false);
+        atomic_store(&e->p->replicates_until_ms, 0);
         e->state = FETCH_DELAYED;
         e->due_ms = loop_now_ms(e->f->owner->loop) + ms;
         list_push_back(&e->f->delayed, &e->node);

@@ -53,6 +53,7 @@ struct fetch_lane { /* a connection with one session (KIP-227) */
         int n_in_flight;
         int32_t failures;     /* in a row */
         int64_t idle_wait_ms; /* how long the next request may wait if nothing is to be told with it */
+        int64_t swept_ms;     /* see note_idle_members() */
         struct list ready, members;
         struct fetch_left *left;
         size_t n_left, left_cap;

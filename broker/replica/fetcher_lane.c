@@ -368,6 +368,32 @@ void fetch_lane_schedule(struct fetch_lane *lane)
 
 /* --- the answer --- */
 
+static void note_replicating(const struct fetch_entry *e)
+{
+        if (e->p->env->selects_replicas)
+                atomic_store(&e->p->replicates_until_ms,
+                             loop_now_ms(e->f->owner->loop) + e->p->env->confirmation_ms);
+}
+
+/* A response omits the partitions that have neither records nor an error. */
+static void note_idle_members(const struct sent *sent)
+{
+        struct fetch_lane *lane = sent->lane;
+        const struct replica_options *o = &lane->f->owner->m->options;
+        int64_t now_ms = loop_now_ms(lane->f->owner->loop);
+
+        if (!o->selects_replicas || o->confirmation_ms == 0 ||
+            now_ms - lane->swept_ms < o->confirmation_ms / 8)
+                return;
+        lane->swept_ms = now_ms;
+        list_for_each_safe (it, next, &lane->members) {
+                const struct fetch_entry *e = list_entry(it, struct fetch_entry, node);
+
+                if ((int32_t)(sent->number - e->sent_in) >= 0)
+                        note_replicating(e);
+        }
+}
+
 /* What follower_core decided is done, except for asking again. */
 static void next_step(struct fetch_entry *e, enum follower_action action, bool resend)
 {
@@ -376,6 +402,7 @@ static void next_step(struct fetch_entry *e, enum follower_action action, bool r
         switch (action) {
         case FOLLOWER_APPEND:
                 e->failures = 0;
+                note_replicating(e);
                 if (resend)
                         fetch_entry_ready(e);
                 break;
@@ -520,6 +547,7 @@ static void on_answer(const struct sent *sent, const struct fetch_response *resp
                 lane->epoch = 1;
         }
         on_partitions(sent, resp);
+        note_idle_members(sent);
         /* One that gave way to the next request says nothing of how quiet it is. */
         if (resp->responses.n > 0 || lane->n_in_flight == 0)
                 note_quiet(lane, resp->responses.n == 0);

@@ -115,6 +115,7 @@ struct partition {
         struct list want_node;  /* the fetchers' lock, with the next two: from whom it should fetch */
         int32_t want_leader, want_epoch;
         struct fetch_entry *fetch;                /* its fetcher thread */
+        _Atomic int64_t replicates_until_ms;      /* written there; see partition_is_replicating() */
         int64_t stalled_offset, stalled_since_ms; /* housekeeping thread: see replica_stalled_ms() */
         atomic_bool damaged;                      /* its log, as last noticed; written under the lock */
         atomic_bool repaired;                     /* since the cleaner last began with it */
@@ -299,6 +300,8 @@ void partition_fetch_check(struct partition *p, const struct partition_fetch *f,
 void partition_fetch_confirm(struct partition *p, const struct partition_fetch *f, int64_t now_ms);
 /* Whether this replica leads and may serve clients without the lease. */
 bool partition_is_confirmed(struct partition *p);
+/* Whether its leader has recently accepted its fetch. Maintained only where consumers read from followers. */
+bool partition_is_replicating(struct partition *p);
 /* Check again and append the batches to @out; *ret_n bytes. With @ret_loan consumers may get them there; what
  * followers read can still be truncated. For read_committed, @aborted receives the struct aborted_txn. */
 void partition_fetch_read(struct partition *p, const struct partition_fetch *f, bool lease, size_t max_bytes,

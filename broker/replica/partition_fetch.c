@@ -71,12 +71,19 @@ static int16_t reader_epoch_error(const struct partition *p, const struct partit
         return partition_epoch_error(p, f->current_leader_epoch);
 }
 
-/* A follower serves up to its high watermark. Out of the ISR, or without the lease that says so, it may fall
- * behind without limit. Only the leader can tell whether an offset is out of range. */
+static bool is_replicating(const struct partition *p)
+{
+        return p->role == REPLICA_FOLLOWER && clock_mono_ms() < atomic_load(&p->replicates_until_ms);
+}
+
+/* A follower serves up to its high watermark. Out of the ISR it may fall behind without limit, and without
+ * the lease it would not learn of that, so its leader's responses must show that it still replicates. Only
+ * the leader can tell whether an offset is out of range. */
 static bool follower_serves(const struct partition *p, const struct partition_fetch *f, bool lease)
 {
-        return p->role == REPLICA_FOLLOWER && is_near(f->near, p->env->broker_id) && p->in_isr && lease &&
-               p->leader_id >= 0 && f->offset >= partition_log_start_offset(p->log) &&
+        return p->role == REPLICA_FOLLOWER && is_near(f->near, p->env->broker_id) && p->in_isr &&
+               (lease || is_replicating(p)) && p->leader_id >= 0 &&
+               f->offset >= partition_log_start_offset(p->log) &&
                f->offset <= partition_log_end_offset(p->log);
 }
 
@@ -195,8 +202,7 @@ static void check_locked(struct partition *p, const struct partition_fetch *f, b
                 ret->error = KAFKA_OFFSET_OUT_OF_RANGE;
                 return;
         }
-        /* In a ZooKeeper outage the followers have no lease either, and would send the consumer back. */
-        if (p->env->selects_replicas && p->role == REPLICA_LEADER && f->near.n > 0 && lease) {
+        if (p->env->selects_replicas && p->role == REPLICA_LEADER && f->near.n > 0) {
                 ret->read_replica = read_replica_select(&p->leader, f->near, f->offset);
                 ret->redirects = ret->read_replica != p->env->broker_id;
                 if (ret->redirects)
@@ -265,6 +271,16 @@ bool partition_is_confirmed(struct partition *p)
         confirmed = partition_leader_error(p, false) == KAFKA_NONE;
         pthread_mutex_unlock(&p->lock);
         return confirmed;
+}
+
+bool partition_is_replicating(struct partition *p)
+{
+        bool replicating;
+
+        pthread_mutex_lock(&p->lock);
+        replicating = is_replicating(p);
+        pthread_mutex_unlock(&p->lock);
+        return replicating;
 }
 
 /* The disk does not give back what is on it. If others have it they are to lead; the last one goes on with

@@ -37,20 +37,20 @@ class Serve(OutageCase):
         self.place("single", [[1]])
         self.place("busy", [[1, 2, 3], [2, 3, 1], [3, 1, 2]])
         self.cluster.wait_in_sync()
+        follower = self.enterContext(Link(self.cluster[2]))
         with Load(self.cluster, "busy", 3, rate=200) as load, Link(self.cluster[1]) as link:
             self.begin_outage()
             until = time.monotonic() + SESSION_S * 2 / 3  # outlasts every confirmation from before
             while time.monotonic() < until:
                 load.wait_acked(50)
                 self.assertEqual(link.fetch("idle", 0)["error"], NONE)
+                self.assertEqual(follower.fetch("idle", 0, rack="rack2")["hw"], 0)
             self.assertEqual(self.readiness(), [200] * 3)
             self.assertEqual(self.cluster.client("check", 2, "--endpoints", self.cluster.endpoints()).returncode, 75)
             self.assert_complete()  # a new idempotent producer and a new consumer
             self.assertEqual(link.produce("idle", k.batch(), acks=1)["error"], NONE)
             self.assertEqual(link.fetch("idle", 0)["hw"], 1)
-            with Link(self.cluster[2]) as follower:
-                self.assertEqual(follower.fetch("idle", 0, rack="rack2")["preferred"], 1)
-            self.assertTrue(link.fetch("idle", 0, rack="rack2")["records"])
+            c.wait_for("the follower serves it", lambda: follower.fetch("idle", 0, rack="rack2")["records"])
 
             self.cluster[2].freeze()
             try:
@@ -61,6 +61,11 @@ class Serve(OutageCase):
             finally:
                 self.cluster[2].signal(signal.SIGCONT)
             c.wait_for("it resumes without ZooKeeper", lambda: link.fetch("idle", 0)["hw"] == 2)
+            self.cluster[1].freeze()
+            try:
+                c.wait_for("the follower stops serving", lambda: not follower.fetch("idle", 0, rack="rack2")["records"])
+            finally:
+                self.cluster[1].signal(signal.SIGCONT)
             self.cluster.start_zookeeper()
             self.cluster.wait_in_sync()
             totals = load.finish()
