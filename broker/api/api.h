@@ -59,9 +59,6 @@ struct api_env {
         /* Ask the active controller, wherever it is, to create these topics; nobody waits for the answer (the
          * client asks for the metadata again). @req is valid during the call. [any thread] */
         void (*auto_create)(const struct create_topics_request *req, void *userdata);
-        /* Whether the controller has dropped this broker, and so sends it no metadata. NULL: never. [any
-         * thread] */
-        bool (*is_unlisted)(void *userdata);
         /* A client needs a coordinator's topic. [any thread] */
         void (*want_topic)(enum internal_topic topic, void *userdata);
         /* Have the configuration of these topics ready, then call @fn on the control loop, at once or later

@@ -199,16 +199,11 @@ static void turn_away(struct api_request *r)
         int64_t suppressed;
 
         if (slog_gate_pass(&r->api->too_early, clock_mono_ms(), &suppressed))
-                slog_info("metadata-unavailable",
-                          "closing a client's connection because this broker lacks the controller's metadata",
-                          SL_STR("peer", r->net->peer), SL_INT("suppressed", suppressed));
+                slog_info(
+                        "metadata-unavailable",
+                        "closing a client's connection because the controller has not sent all metadata yet",
+                        SL_STR("peer", r->net->peer), SL_INT("suppressed", suppressed));
         api_abort(r);
-}
-
-/* A client whose leaders were all here asks no other broker, and would never hear of their successors. */
-static bool is_outdated(const struct api_env *env)
-{
-        return env->is_unlisted && env->is_unlisted(env->userdata);
 }
 
 static void respond(struct api_request *r)
@@ -229,7 +224,7 @@ static void respond(struct api_request *r)
         }
         filter_metadata(r, req, res);
         api_translate_metadata(r, res);
-        if ((res->brokers.n == 0 || is_outdated(&r->api->env)) && res->topics.n > 0) {
+        if (res->brokers.n == 0 && res->topics.n > 0) {
                 turn_away(r);
                 return;
         }

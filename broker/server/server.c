@@ -324,13 +324,6 @@ static void on_auto_created(int r, const void *response, struct arena *arena, vo
         }
 }
 
-static bool is_unlisted(void *userdata)
-{
-        const struct server *s = userdata;
-
-        return expiry_probe_has_resigned(s->expiry_probe);
-}
-
 static void want_topic(enum internal_topic topic, void *userdata)
 {
         struct server *s = userdata;
@@ -470,7 +463,6 @@ void server_fill_api_env(struct server *s, struct api_env *ret)
                 .slow_request_ms = s->config->slow_request_ms,
                 .forwarding_ms = s->config->leader_forwarding_ms,
                 .auto_create = server_auto_create,
-                .is_unlisted = is_unlisted,
                 .want_topic = want_topic,
                 .prepare_topics = prepare_topics,
                 .describe_configs = server_describe_configs,

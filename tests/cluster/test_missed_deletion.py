@@ -7,7 +7,7 @@ import unittest
 import cluster as c
 import kafka_wire as k
 from harness import PATIENT, ClusterCase
-from kafka_link import Link, serves_metadata
+from kafka_link import Link
 from tcp_proxy import PASS
 from test_sessions import NOT_LEADER, SessionCase
 from zk_client import ZooKeeperClient
@@ -129,11 +129,9 @@ class SurvivingSession(SessionCase):
         with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
             zk.delete(f"/brokers/ids/{broker.id}")
         c.wait_for("it has resigned", lambda: "session-expired-unheard" in broker.log)
-        c.wait_for("it sends clients elsewhere for metadata", lambda: not serves_metadata(broker, "single"))
         self.proxies[broker.id].set(PASS)
         with Link(broker, 60) as link:
             c.wait_for("it serves again", lambda: link.produce("single", k.batch())["error"] == 0)
-        c.wait_for("it serves metadata again", lambda: serves_metadata(broker, "single"))
 
 
 if __name__ == "__main__":

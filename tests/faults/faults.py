@@ -16,10 +16,9 @@ from concurrent.futures import ThreadPoolExecutor
 import cluster as c
 import disks
 import network
-from kafka_link import serves_metadata
 from life import Life
 from loaded_cluster import require
-from workloads import REPLICAS, Stream
+from workloads import REPLICAS
 
 SESSION_S = 6
 SECONDS = {"short": SESSION_S / 4, "long": SESSION_S + 1.5}
@@ -234,9 +233,6 @@ class Faults:
             routes.append((broker, network.ZOOKEEPER))
         with network.dropping(routes):
             time.sleep(SECONDS[length])
-            if (lose, length) == ("zookeeper", "long"):
-                c.wait_for(f"broker {broker.id} withholds its outdated metadata",
-                           lambda: not serves_metadata(broker, Stream.topic), 60)
 
     def disturb(self, event):
         getattr(self.life, event)()

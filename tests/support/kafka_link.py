@@ -50,12 +50,3 @@ class Link:
 
     def create(self, topics, version=5, **more):
         return k.create_topics_answer(version, self.ask(19, version, k.create_topics_body(version, topics, **more)))
-
-
-def serves_metadata(broker, topic):
-    """A broker without current metadata closes the connection."""
-    try:
-        with Link(broker, 60) as link:
-            return bool(link.metadata([topic])["topics"])
-    except EOFError:
-        return False
