@@ -368,6 +368,12 @@ void fetch_lane_schedule(struct fetch_lane *lane)
 
 /* --- the answer --- */
 
+/* Whether the response to @sent applies to @e. A position that was sent since gets a later response. */
+static bool covers(const struct sent *sent, const struct fetch_entry *e)
+{
+        return e->state == FETCH_MEMBER && (int32_t)(sent->number - e->sent_in) >= 0;
+}
+
 static void note_replicating(const struct fetch_entry *e)
 {
         if (e->p->env->selects_replicas)
@@ -389,7 +395,7 @@ static void note_idle_members(const struct sent *sent)
         list_for_each_safe (it, next, &lane->members) {
                 const struct fetch_entry *e = list_entry(it, struct fetch_entry, node);
 
-                if ((int32_t)(sent->number - e->sent_in) >= 0)
+                if (covers(sent, e))
                         note_replicating(e);
         }
 }
@@ -487,8 +493,7 @@ static void on_partitions(const struct sent *sent, const struct fetch_response *
                         struct fetch_entry *e =
                                 find_entry(sent->lane, t->topic, &t->topic_id, a->partition_index);
 
-                        /* What has been told since is answered by a later one. */
-                        if (e && e->state == FETCH_MEMBER && (int32_t)(sent->number - e->sent_in) >= 0)
+                        if (e && covers(sent, e))
                                 on_partition(e, a);
                 }
         }
