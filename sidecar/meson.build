@@ -4,10 +4,10 @@ install_paths = ['-DSTEPDOWN_BINDIR="@0@"'.format(get_option('prefix') / get_opt
 sidecar_lib = static_library('sidecar', files(
         'control_server.c',
         'core/drain_core.c',
+        'core/drain_evidence_core.c',
         'core/drain_facts_core.c',
         'core/drain_names.c',
         'core/own_exit_core.c',
-        'core/proof_core.c',
         'core/request_core.c',
         'core/wait_core.c',
         'crash_watch.c',

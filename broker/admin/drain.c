@@ -7,6 +7,7 @@
 #include "admin/drain_body.h"
 #include "admin/http.h"
 #include "base/clock.h"
+#include "base/parse.h"
 #include "controller/controller.h"
 #include "stop/return_core.h"
 #include "controller/model/stop_check_json.h"
@@ -249,6 +250,11 @@ void admin_put_drain(struct http_request *r)
         if (stop_intent_parse(http_query(r, "intent"), &q.intent) < 0) {
                 http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request",
                                  "intent must be stop, restart or undecided");
+                return;
+        }
+        if (parse_int64(http_query(r, "abandoned_records") ?: "0", -1, INT64_MAX / 2, &q.abandoned) < 0) {
+                http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request",
+                                 "abandoned_records must be a count, or -1 if it is unknown");
                 return;
         }
         if (!admin_take_host(r, &q.host))

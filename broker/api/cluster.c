@@ -57,6 +57,8 @@ static void on_shut_down(const struct controller_shutdown_result *got, void *use
         res->error_code = got->error;
         res->slot_holder = holder_text(r, got->holder);
         res->isr_needed = got->isr_needed;
+        if (got->gap != GAP_NONE)
+                res->gap = wire_str(stop_gap_name(got->gap));
         res->forced_moves = got->forced.n;
         res->records_at_risk = got->forced.records_at_risk;
         res->remaining_partitions.items = items;

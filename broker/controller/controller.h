@@ -220,6 +220,7 @@ struct drain_request {
         bool cluster_stop; /* D8: all of the cluster is being stopped; nobody waits from here on */
         enum stop_intent intent;
         struct host_stop host;
+        int64_t abandoned; /* see struct stop_proof */
 };
 /* Answers at once with the state as it is now; the work goes on by itself. Strings are copied. */
 void controller_drain_start(struct controller *c, const struct drain_request *r, controller_drain_fn fn,
@@ -269,6 +270,7 @@ struct controller_shutdown_result {
                                is not back yet, so that two would be away (D3). NULL: nobody */
         int32_t isr_needed; /* partitions below min.insync.replicas when it ends */
         struct forced_moves forced;
+        enum stop_gap gap; /* of the ruling */
 };
 typedef void (*controller_shutdown_fn)(const struct controller_shutdown_result *res, void *userdata);
 void controller_controlled_shutdown(struct controller *c, const struct controller_shutdown *r,

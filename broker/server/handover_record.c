@@ -12,7 +12,6 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/slog.h"
-#include "stop/causes.h"
 
 #define FILE_NAME "last-handover.json"
 
@@ -31,7 +30,7 @@ void handover_record_begin(struct handover_record *r, const char *reason, int32_
         *r = (struct handover_record){.started_real_ms = clock_real_ms(),
                                       .started_mono_ms = clock_mono_ms(),
                                       .leaders = leaders,
-                                      .records_at_risk = leaders > 0 ? -1 : 0};
+                                      .evidence.records_at_risk = leaders > 0 ? -1 : 0};
         copy_plain(r->reason, sizeof(r->reason), reason);
 }
 
@@ -59,17 +58,20 @@ static void format_utc(int64_t real_ms, char out[32])
 static int print(const struct handover_record *r, const struct handover_end *e, struct buf *out)
 {
         int64_t took_ms = clock_mono_ms() - r->started_mono_ms;
-        const char *why = r->consequence[0] ? r->consequence : e->leaders_left > 0 ? r->trouble : "";
-        char started[32], ended[32], at_risk[24] = "null";
+        const struct stop_outcome outcome = stop_outcome_of(&r->evidence);
+        const char *why = r->consequence[0]                     ? r->consequence
+                          : r->evidence.ending == ENDING_FAILED ? r->trouble
+                                                                : "";
+        char started[32], ended[32], at_risk[24] = "null", gap[40] = "null";
         char unprotected[sizeof(r->consequence) + 2] = "null";
 
-        if (r->consequence[0] || (e->leaders_left > 0 && strcmp(e->verdict, "drained") != 0))
-                (void)snprintf(unprotected, sizeof(unprotected), "\"%s\"", why[0] ? why : "leaders remained");
-        else if (stop_transfer_gap(r->forced_moves, r->records_at_risk) != GAP_NONE)
+        if (outcome.gap != GAP_NONE) {
+                (void)snprintf(gap, sizeof(gap), "\"%s\"", stop_gap_name(outcome.gap));
                 (void)snprintf(unprotected, sizeof(unprotected), "\"%s\"",
-                               stop_gap_text(GAP_RECORDS_AT_RISK));
-        if (r->records_at_risk >= 0)
-                (void)snprintf(at_risk, sizeof(at_risk), "%" PRId64, r->records_at_risk);
+                               why[0] ? why : stop_gap_text(outcome.gap));
+        }
+        if (outcome.records_at_risk >= 0)
+                (void)snprintf(at_risk, sizeof(at_risk), "%" PRId64, outcome.records_at_risk);
         format_utc(r->started_real_ms, started);
         format_utc(r->started_real_ms + took_ms, ended);
         return buf_printf(out,
@@ -77,13 +79,13 @@ static int print(const struct handover_record *r, const struct handover_end *e, 
                           "  \"why\": \"%s\",\n  \"reason\": \"%s\",\n"
                           "  \"requested_by\": \"controlled-shutdown\",\n  \"initial\": %" PRId32
                           ",\n  \"moved\": %" PRId32 ",\n  \"remaining\": %" PRId32
-                          ",\n  \"forced_moves\": %" PRId32 ",\n  \"records_at_risk\": %s"
+                          ",\n  \"forced_moves\": %" PRId64 ",\n  \"records_at_risk\": %s"
                           ",\n  \"seconds\": %" PRId64 ".%03d,\n  \"started_at\": \"%s\",\n"
-                          "  \"ended_at\": \"%s\",\n  \"unprotected\": %s\n}\n",
+                          "  \"ended_at\": \"%s\",\n  \"gap\": %s,\n  \"unprotected\": %s\n}\n",
                           e->broker, e->epoch, e->verdict, why, r->reason, r->leaders,
                           r->leaders > e->leaders_left ? r->leaders - e->leaders_left : 0, e->leaders_left,
-                          r->forced_moves, at_risk, took_ms / 1000, (int)(took_ms % 1000), started, ended,
-                          unprotected);
+                          r->evidence.forced_moves, at_risk, took_ms / 1000, (int)(took_ms % 1000), started,
+                          ended, gap, unprotected);
 }
 
 void handover_record_end(const struct handover_record *r, const struct handover_end *e)

@@ -5,6 +5,8 @@
 
 #include <stdint.h>
 
+#include "stop/outcome_core.h"
+
 struct handover_record { /* embed; zeroed */
         int64_t started_real_ms, started_mono_ms;
         int32_t leaders;          /* with RF > 1, when it began */
@@ -12,9 +14,8 @@ struct handover_record { /* embed; zeroed */
         char trouble[160];        /* why the last attempt did not complete; "": it did */
         char consequence[400];    /* what this stop means for the cluster although it was handed over; "":
                                      nothing */
-        int32_t forced_moves;     /* as last reported by the controller, as is the next */
-        int64_t records_at_risk;  /* -1: unknown */
         int64_t abandoned_before; /* last_records_abandoned() when it began */
+        struct stop_evidence evidence;
 };
 
 void handover_record_begin(struct handover_record *r, const char *reason, int32_t leaders);

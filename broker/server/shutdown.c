@@ -91,13 +91,14 @@ static void record(struct server *s, const char *verdict, int32_t left)
                                  .leaders_left = left,
                                  .epoch = atomic_load(&s->broker_epoch),
                                  .verdict = verdict};
-        int64_t abandoned = last_records_abandoned(s->replicas) - s->handover.abandoned_before;
+        struct stop_evidence *evidence = &s->handover.evidence;
 
+        evidence->ending = strcmp(verdict, "drained") == 0 ? ENDING_COMPLETED : ENDING_FAILED;
+        evidence->obstacle = evidence->ruling.decision == RULING_NONE ? GAP_UNCHECKED : GAP_NONE;
+        evidence->leaders = left;
         /* The controller's count misses what was lost before the slot was granted, or under another
          * controller. */
-        if (s->handover.records_at_risk >= 0)
-                s->handover.records_at_risk = MAX(s->handover.records_at_risk, abandoned);
-
+        evidence->proof.abandoned = last_records_abandoned(s->replicas) - s->handover.abandoned_before;
         handover_record_end(&s->handover, &e);
 }
 
@@ -214,10 +215,30 @@ static void note_records_at_risk(struct server *s, const struct controlled_shutd
                          (leaders_left(s) > 0 && !last_records_are_counted(s->replicas));
 
         /* A new controller of 0.3 counts from zero, which must not erase what its predecessor forced. */
-        if (res->forced_moves < s->handover.forced_moves)
+        if (res->forced_moves < s->handover.evidence.forced_moves)
                 return;
-        s->handover.forced_moves = res->forced_moves;
-        s->handover.records_at_risk = skipped || uncounted ? -1 : res->records_at_risk;
+        s->handover.evidence.forced_moves = res->forced_moves;
+        s->handover.evidence.records_at_risk = skipped || uncounted ? -1 : res->records_at_risk;
+}
+
+static void note_ruling(struct server *s, const struct controlled_shutdown_response *res)
+{
+        struct ruling *ruling = &s->handover.evidence.ruling;
+        bool lacks_turn = res->error_code == KAFKA_OPERATION_NOT_ATTEMPTED || res->slot_holder.len > 0;
+        char name[40];
+
+        if (res->error_code != KAFKA_NONE && !lacks_turn)
+                return;
+        /* An older controller names no gap, but counts the partitions that need this broker. */
+        *ruling = (struct ruling){.decision = lacks_turn ? RULING_WAIT : RULING_GO,
+                                  .gap = res->isr_needed > 0 ? GAP_UNSAFE : GAP_NONE};
+        if (res->gap.len > 0) {
+                (void)snprintf(name, sizeof(name), "%.*s", (int)res->gap.len, res->gap.data);
+                ruling->gap = stop_gap_parse(name);
+        }
+        /* The broker that is ahead of this one may be down too. */
+        if (lacks_turn)
+                ruling->gap = MAX(ruling->gap, (enum stop_gap)GAP_NO_SLOT);
 }
 
 static void on_answer(int r, const void *response, struct arena *arena, void *userdata)
@@ -233,8 +254,10 @@ static void on_answer(int r, const void *response, struct arena *arena, void *us
         s->attempt_in_flight = false;
         if (wait_for_controller(s, c->began_ms, r, res))
                 return;
-        if (r >= 0)
+        if (r >= 0) {
                 s->isr_needed = MAX(res->isr_needed, 0);
+                note_ruling(s, res);
+        }
         if (r >= 0 && res->error_code == KAFKA_NONE)
                 note_records_at_risk(s, res);
         if (r >= 0 && (res->error_code == KAFKA_OPERATION_NOT_ATTEMPTED ||
@@ -336,6 +359,7 @@ static int on_handover_timer(struct loop *l, void *userdata)
         }
         if (no_quorum(s)) {
                 slog_warning("handover-no-quorum", "ZooKeeper is unreachable: cannot transfer leadership");
+                handover_record_trouble(&s->handover, "ZooKeeper is unreachable");
                 finish_handover(s, false);
                 return 0;
         }
@@ -371,6 +395,7 @@ void server_on_handover_session_lost(struct server *s)
         slog_warning("handover-session-lost",
                      "the ZooKeeper session was lost during controlled shutdown: the broker leads no "
                      "partitions, and the controller will elect new leaders");
+        handover_record_trouble(&s->handover, "the ZooKeeper session was lost");
         finish_handover(s, false);
 }
 

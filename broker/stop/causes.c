@@ -131,12 +131,6 @@ enum stop_gap stop_cause_gap(enum stop_cause cause)
         return causes[cause].gap;
 }
 
-enum stop_gap stop_transfer_gap(int64_t forced_moves, int64_t records_at_risk)
-{
-        /* The count leaves out what was written with acks=0 after the leader's last report. */
-        return forced_moves > 0 || records_at_risk != 0 ? GAP_RECORDS_AT_RISK : GAP_NONE;
-}
-
 bool stop_cause_is_slot(enum stop_cause cause)
 {
         return causes[cause].subject == SLOT;

@@ -89,8 +89,6 @@ enum stop_gap stop_gap_parse(const char *name);
 
 /* What a stop lacks if it goes ahead although @cause holds. */
 enum stop_gap stop_cause_gap(enum stop_cause cause);
-/* What a stop lacks after its leadership transfers. A negative @records_at_risk is unknown. */
-enum stop_gap stop_transfer_gap(int64_t forced_moves, int64_t records_at_risk);
 /* Whether only the log ends show @cause. A moment of load can produce it in a healthy cluster. */
 static inline bool stop_cause_is_lag(enum stop_cause cause)
 {

@@ -28,6 +28,8 @@ static const struct wire_field controlled_shutdown_response_fields[] = {
         FIELD(controlled_shutdown_response, isr_needed, INT32, 3, LAST, TAG(7301), IGNORABLE),
         FIELD(controlled_shutdown_response, forced_moves, INT32, 3, LAST, TAG(7302), IGNORABLE),
         FIELD(controlled_shutdown_response, records_at_risk, INT64, 3, LAST, TAG(7303), IGNORABLE),
+        FIELD(controlled_shutdown_response, gap, STRING, 3, LAST, NULL_FROM(3), TAG(7304), DEFAULT_NULL,
+              IGNORABLE),
 };
 const struct wire_message controlled_shutdown_response_wire =
         MESSAGE(controlled_shutdown_response, "ControlledShutdownResponse", 7, 0, 3, 3);

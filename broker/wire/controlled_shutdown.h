@@ -29,6 +29,7 @@ struct controlled_shutdown_response {
         int32_t isr_needed;   /* ours, v3+, default 0: partitions below min.insync.replicas when it ends */
         int32_t forced_moves; /* Stepdown's, v3+, default 0, as is the next: see struct forced_moves */
         int64_t records_at_risk;
+        struct wire_str gap; /* Stepdown's, v3+, null: the ruling has none, or the controller is older */
 };
 
 extern const struct wire_struct controlled_shutdown_response_remaining_partition_wire;

@@ -24,10 +24,10 @@ struct znode_drain_left { /* a partition that was not handed over */
 
 struct znode_drain {
         char id[ZNODE_DRAIN_TEXT], reason[ZNODE_DRAIN_TEXT], requested_by[ZNODE_DRAIN_TEXT];
-        int32_t broker, controller;     /* controller: who wrote this last */
-        int64_t epoch;                  /* of the broker's registration */
-        char verdict[ZNODE_DRAIN_NAME]; /* "": it goes on */
-        char gap[ZNODE_DRAIN_NAME];     /* of the last ruling; "": none, or not known */
+        int32_t broker, controller;                            /* controller: who wrote this last */
+        int64_t epoch;                                         /* of the broker's registration */
+        char verdict[ZNODE_DRAIN_NAME];                        /* "": it goes on */
+        char gap[ZNODE_DRAIN_NAME];                            /* of its stop; "": none, or not known */
         int64_t started_ms, deadline_ms, drained_ms, ended_ms; /* wall clock; 0: none */
         int64_t busy_ms;                  /* of that, the time in which something could be moved */
         int32_t leaders;                  /* with RF > 1, when it began */

@@ -772,7 +772,8 @@ static void on_start(struct drain *d, const struct drain_event *ev, int64_t now_
         d->started_ms = d->progress_ms = d->contact_ms = now_ms;
         wait_start(d, now_ms);
         d->epoch = ev->epoch;
-        d->process_ms = ev->epoch == DRAIN_UNKNOWN ? 0 : ev->broker.process_ms;
+        d->process_ms = ev->epoch == DRAIN_UNKNOWN ? 0 : ev->inherited.process_ms;
+        d->proof = ev->inherited;
         d->all_stopping = params.in_shutdown;
         set_state(d, DRAIN_REQUESTING);
         ask_broker(d, fx);
@@ -780,6 +781,7 @@ static void on_start(struct drain *d, const struct drain_event *ev, int64_t now_
 
 static void dispatch(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
 {
+        proof_note(&d->proof, &ev->proof, d->remaining);
         switch (ev->type) {
         case DRAIN_EV_TICK:
                 if (now_ms >= d->next_ms)

@@ -200,6 +200,9 @@ struct drain_event {
         struct ruling ruling;
         struct queue_report queue;
         struct progress ahead;
+        struct proof_event proof;
+        struct stop_proof inherited; /* with DRAIN_EV_START: from the process that began the stop */
+
         struct node_probe probe; /* with DRAIN_EV_BROKER_FAILED */
         struct {                 /* the controller's view */
                 enum controller_drain_state state;
@@ -262,6 +265,7 @@ struct drain {
         int32_t confirm_moved;                              /* `moved` when confirming began */
 
         struct ruling ruling; /* of the last response; zeroed after a failure */
+        struct stop_proof proof;
         struct progress ahead;
         int64_t hard_ms;         /* the platform's limit, absolute */
         struct node_probe probe; /* of the last request that failed */
@@ -295,8 +299,6 @@ int drain_phase_parse(const char *name, enum drain_phase *ret) must_check; /* -E
 int drain_phase_exit_status(enum drain_phase s);
 const char *drain_why_name(enum drain_why w); /* "" for none */
 const char *drain_why_text(enum drain_why w); /* for people */
-/* The protection that a stop lacks if it follows a drain in @state. @ruled: the gap of the last ruling. */
-enum stop_gap drain_gap(enum drain_phase state, enum drain_why why, enum stop_gap ruled);
 /* The exit by which the drain has ended: its own, or that of its ruling. */
 enum wait_exit drain_exit(const struct drain *d);
 

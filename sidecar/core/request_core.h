@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "base/stop_intent.h"
-#include "core/proof_core.h"
+#include "stop/proof_core.h"
 #include "stop/exits_core.h"
 #include "stop/host_stop_core.h"
 

@@ -97,7 +97,7 @@ void drain_record_change(struct drain_record *r, const struct drain_status *s, e
                 if (drain_status_unprotected(s))
                         slog_warning("stop-unprotected", "the broker stops without protection",
                                      SL_STR("drain_id", s->drain_id), SL_INT("broker", s->broker),
-                                     SL_STR("gap", stop_gap_name(drain_status_gap(s))),
+                                     SL_STR("gap", stop_gap_name(drain_status_outcome(s).gap)),
                                      SL_STR("why", drain_status_unprotected(s)));
                 emit(endings[s->state], s);
         } else if (has_new_cause(r, s, now_ms)) {
@@ -206,9 +206,11 @@ int drain_record_read(const char *path, struct drain_status *ret)
         return o ? drain_status_from_json(o, ret) : -ENOENT;
 }
 
-static json_t *no_drain(const char *why)
+static json_t *no_drain(const char *why, const char *unprotected)
 {
-        json_t *o = json_pack("{s:s, s:s}", "verdict", "none", "why", why);
+        enum stop_gap gap = stop_outcome_of(&(struct stop_evidence){.ending = ENDING_UNKNOWN}).gap;
+        json_t *o = json_pack("{s:s, s:s, s:s, s:s}", "verdict", "none", "why", why, "gap",
+                              stop_gap_name(gap), "unprotected", unprotected);
 
         if (o && set_env(o, "invocation_id", "INVOCATION_ID") < 0) {
                 json_decref(o);
@@ -249,13 +251,11 @@ static bool start_has_failed(const char *path)
 
 int drain_record_none(const char *path, const char *why)
 {
-        cleanup_with(json_decrefp) json_t *o = no_drain(why);
+        cleanup_with(json_decrefp) json_t *o = no_drain(why, "the stop hook failed");
         char now[32];
 
-        /* The broker stops although nothing was checked. */
         format_time_utc(clock_real_ms(), now);
-        if (!o || json_object_set_new(o, "unprotected", json_string("the stop hook failed")) < 0 ||
-            json_object_set_new(o, "ended_at", json_string(now)) < 0)
+        if (!o || json_object_set_new(o, "ended_at", json_string(now)) < 0)
                 return -ENOMEM;
         return replace(path, o);
 }
@@ -363,8 +363,12 @@ int drain_record_exit(const char *path)
         /* The record of an earlier stop must not pass for this one's, even if that cannot be written. */
         (void)unlink(path);
         json_decref(o);
-        o = hook == HOOK_DIED
-                    ? record_dead_hook("the stop hook died without a verdict; run stepdown doctor as root")
-                    : no_drain(hook == HOOK_LOST_RECORD ? "not_recorded" : "no_drain");
+        if (hook == HOOK_DIED)
+                o = record_dead_hook("the stop hook died without a verdict; run stepdown doctor as root");
+        else if (hook == HOOK_LOST_RECORD)
+                o = no_drain("not_recorded",
+                             "the stop hook could not write its record; read the unit's journal");
+        else
+                o = no_drain("no_drain", "the broker exited without the stop hook");
         return o ? add_exit(o) ?: write_object(path, o) : -ENOMEM;
 }

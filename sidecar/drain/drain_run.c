@@ -214,6 +214,7 @@ static void feed(struct drain_run *run, const struct drain_event *event)
         do {
                 ev.random = fresh_random();
                 drain_handle(&run->core, &ev, clock_mono_ms(), &fx);
+                run->request.proof = run->core.proof;
                 note_end(run, fx.from);
                 again = perform(run, &fx, &ev);
         } while (again);
@@ -316,24 +317,25 @@ static void on_withdrawn(const struct controller_result *res, void *userdata)
         feed(userdata, &ev);
 }
 
-static void note_followers(struct drain_run *run, int32_t leaders)
+static void note_followers(const struct drain_run *run, int32_t leaders, struct proof_event *ev)
 {
         const struct drain_status *s = &run->status;
         int64_t unreplicated = s->unreplicated.known ? s->unreplicated.n : PROOF_UNKNOWN;
         /* A holder's own elections are measured, but they delay its followers and reach Metadata late. */
         bool may_elect = s->slot.held && s->slot.broker == run->broker;
 
-        proof_note_followers(&run->request.proof, leaders, may_elect ? 0 : unreplicated);
+        ev->source = PROOF_FOLLOWERS;
+        ev->leaders = leaders;
+        ev->unreplicated = may_elect ? 0 : unreplicated;
 }
 
-static void note_fencing(struct drain_run *run, const struct controller_result *res)
+static bool shows_fencing(const struct drain_run *run, const struct controller_result *res)
 {
         /* The driver also reports a fenced broker that still votes, or that has returned already. */
         bool is_fenced = res->unknown_broker || json_is_true(json_object_get(res->json, "fenced"));
 
-        /* A Stepdown broker counts what it abandons. After the verdict, the broker is expected to leave. */
-        if (is_fenced && run->config->broker_kind == BROKER_KAFKA && drain_phase_is_active(run->core.state))
-                proof_note_fencing(&run->request.proof, run->core.remaining);
+        /* A Stepdown broker counts what it abandons. */
+        return is_fenced && run->config->broker_kind == BROKER_KAFKA;
 }
 
 static void on_controller(const struct controller_result *res, void *userdata)
@@ -347,7 +349,7 @@ static void on_controller(const struct controller_result *res, void *userdata)
         note_host_ruling(run, res->ruling, &ev);
         run->status.queue = res->queue;
         run->status.unreplicated = unreplicated_from_json(res->json);
-        note_fencing(run, res);
+        ev.proof.is_fenced = shows_fencing(run, res);
         if (res->affected)
                 run->status.affected = *res->affected;
         if (res->error < 0) {
@@ -355,7 +357,7 @@ static void on_controller(const struct controller_result *res, void *userdata)
         } else if (res->drain) {
                 ev.endpoint = learn_endpoint(run, res->base);
                 note_drain_answer(run, res->drain, &ev);
-                note_followers(run, res->drain->remaining);
+                note_followers(run, res->drain->remaining, &ev.proof);
         } else {
                 ev.type = DRAIN_EV_CONTROLLER_REFUSAL;
                 ev.zookeeper_down = res->zookeeper_down;
@@ -370,7 +372,7 @@ static void on_controller(const struct controller_result *res, void *userdata)
                 ev.drain_ended = res->drain_ended;
                 if (res->slot_held || res->unsafe) {
                         run->status.slot = *res->slot;
-                        note_followers(run, res->remaining);
+                        note_followers(run, res->remaining, &ev.proof);
                         ev.ahead = wait_progress_of(res, &run->status.forecast);
                 }
         }
@@ -470,10 +472,11 @@ static void on_broker(const struct controller_result *res, void *userdata)
                 ev.broker.leaders = a->leaders;
                 ev.broker.single = a->leaders_rf1;
                 ev.broker.zookeeper_down = a->zookeeper_down;
-                proof_note(&run->request.proof, (struct proof_sighting){.process_ms = a->started_real_ms,
-                                                                        .epoch = a->epoch,
-                                                                        .count = a->abandoned_records,
-                                                                        .leads = a->leaders != 0});
+                ev.proof.source = PROOF_SIGHTING;
+                ev.proof.seen = (struct proof_sighting){.process_ms = a->started_real_ms,
+                                                        .epoch = a->epoch,
+                                                        .count = a->abandoned_records,
+                                                        .leads = a->leaders != 0};
         } else if (acknowledged_zero(run)) {
                 run->broker_message[0] = '\0';
                 ev.type = DRAIN_EV_BROKER_ANSWER;
@@ -484,8 +487,10 @@ static void on_broker(const struct controller_result *res, void *userdata)
                 ev.probe = probe_of(run, res);
                 if (concerns_this_host(run) ||
                     endpoints_of_broker(&run->client->endpoints, run->broker) == run->broker_at)
-                        proof_note_silence(&run->request.proof, run->config->broker_kind == BROKER_STEPDOWN &&
-                                                                        ev.probe.contact == CONTACT_HANGS);
+                        ev.proof.source = run->config->broker_kind == BROKER_STEPDOWN &&
+                                                          ev.probe.contact == CONTACT_HANGS
+                                                  ? PROOF_HANG
+                                                  : PROOF_SILENCE;
                 text_copy(run->broker_message, sizeof(run->broker_message), res->message);
                 look_elsewhere(run);
         }
@@ -662,6 +667,7 @@ static void join(struct drain_run *run, const struct stop_request *next)
         struct drain_params params;
 
         stop_request_merge(&run->request, next);
+        run->core.proof = run->request.proof;
         run->status.before_stop |= next->before_stop;
         run->core.ask_anew |=
                 run->request.cluster_stop != before.cluster_stop || run->request.intent != before.intent;
@@ -694,9 +700,8 @@ static void begin(struct drain_run *run, const struct stop_request *request, boo
         wait_apply_request(&run->request, run->before_ms, &run->core.params);
         run->core.params.in_shutdown = in_shutdown;
         drain_run_refresh(run);
-        feed(run, &(struct drain_event){.type = DRAIN_EV_START,
-                                        .epoch = request->epoch,
-                                        .broker.process_ms = request->proof.process_ms});
+        feed(run, &(struct drain_event){
+                          .type = DRAIN_EV_START, .epoch = request->epoch, .inherited = request->proof});
 }
 
 int drain_run_start(struct drain_run *run, const struct stop_request *request)
@@ -818,7 +823,7 @@ const struct drain_status *drain_run_status(struct drain_run *run)
         if (d->params.terms.declines && drain_phase_is_ended(d->state) &&
             drain_phase_exit_status(d->state) != 0)
                 s->before_stop = false;
-        s->proof = run->request.proof;
+        s->proof = d->proof;
         /* The earliest releases move leaders without a count by either side. */
         if (run->config->broker_kind == BROKER_STEPDOWN && d->state == DRAIN_DRAINED && d->moved > 0 &&
             !s->forced.reported && !s->proof.is_counted)

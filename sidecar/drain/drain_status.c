@@ -153,7 +153,8 @@ json_t *drain_status_to_json(const struct drain_status *s)
                 json_decref(o);
                 return NULL;
         }
-        return ruling_add_json(o, (struct ruling){s->ruling.decision, s->ruling.cause, drain_status_gap(s)});
+        return ruling_add_json(
+                o, (struct ruling){s->ruling.decision, s->ruling.cause, drain_status_outcome(s).gap});
 }
 
 static int read_ms(const json_t *o, const char *key, int64_t *ret)
@@ -428,7 +429,7 @@ static void add_records_at_risk(struct line *l, const struct drain_status *s)
 {
         if (s->forced.count > 0)
                 add(l, "; %" PRId64 " forced, records at risk: ", s->forced.count);
-        else if (drain_status_gap(s) == GAP_RECORDS_AT_RISK)
+        else if (drain_status_outcome(s).gap == GAP_RECORDS_AT_RISK)
                 add(l, "; records at risk: ");
         else
                 return;

@@ -13,7 +13,7 @@
 
 #include "base/buf.h"
 #include "driver/query.h"
-#include "core/drain_core.h"
+#include "core/drain_evidence_core.h"
 #include "driver/forecast_core.h"
 #include "core/wait_core.h"
 
@@ -37,7 +37,7 @@ struct drain_status {
         bool before_stop; /* the broker stops when this drain ends, whatever the verdict */
         bool local_stop;  /* a service is stopping, and the deadline ends its wait */
         struct forecast forecast;
-        struct ruling ruling; /* the last one; drain_status_gap() completes its gap */
+        struct ruling ruling; /* the last one; drain_status_outcome() completes its gap */
         struct queue_report queue;
         struct drain_terms terms; /* `blocks` only while it does */
         int64_t blocked_ms;       /* how long it has blocked without progress */
@@ -82,8 +82,9 @@ void drain_status_live_line(const struct drain_status *s, char *out, size_t size
 int drain_status_print_blocked(const struct drain_status *s, struct buf *out) must_check;
 /* Does @s describe a stop that makes topics unavailable or unwritable? */
 bool drain_status_affects_topics(const struct drain_status *s);
-/* The protection that a stop after this drain lacks. */
-enum stop_gap drain_status_gap(const struct drain_status *s);
+/* What is known of a stop after this drain, and its outcome. */
+struct stop_evidence drain_status_evidence(const struct drain_status *s);
+struct stop_outcome drain_status_outcome(const struct drain_status *s);
 /* Why the stop that follows the drain lacks protection. NULL if it does not, or if no stop follows. */
 const char *drain_status_unprotected(const struct drain_status *s);
 /* "2026-11-29T23:06:10.614Z" */

@@ -62,6 +62,7 @@ static const struct {
 static void format_url(const struct driver_request *q, char url[URL_SIZE])
 {
         char id[32] = "", value[3 * DRAIN_TEXT_MAX] = "", host[1 + HOST_QUERY_SIZE] = "";
+        char abandoned[48] = "";
         const char *query = "";
 
         if (routes[q->op].suffix)
@@ -91,8 +92,11 @@ static void format_url(const struct driver_request *q, char url[URL_SIZE])
                 host[0] = query[0] ? '&' : '?';
                 host_stop_format(&q->host, host + 1);
         }
-        (void)snprintf(url, URL_SIZE, "%s%s%s%s%s%s", q->endpoint, routes[q->op].prefix, id, query, value,
-                       host);
+        if (q->op == DRIVER_DRAIN_START && q->ask->proof.abandoned != 0)
+                (void)snprintf(abandoned, sizeof(abandoned), "%cabandoned_records=%" PRId64,
+                               query[0] || host[0] ? '&' : '?', q->ask->proof.abandoned);
+        (void)snprintf(url, URL_SIZE, "%s%s%s%s%s%s%s", q->endpoint, routes[q->op].prefix, id, query, value,
+                       host, abandoned);
 }
 
 char *api_format_ask(const struct stop_request *ask)

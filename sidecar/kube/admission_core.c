@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "driver/check_facts_core.h"
 #include "kube/ordinal_core.h"
+#include "stop/outcome_core.h"
 
 #define LATE           "Kafka has given no verdict within 10 s"
 #define EXPIRED_ADVICE "; Kafka loads a renewed one only when it restarts, so then let one pod go at a time"
@@ -201,7 +202,7 @@ static enum admission_action judge_outage(struct admission *a, struct exit_obser
         struct reason closed, both;
 
         if (finding == FINDING_OPEN) {
-                a->gap = GAP_UNCHECKED;
+                a->gap = stop_outcome_of(&(struct stop_evidence){.ending = ENDING_UNKNOWN}).gap;
                 a->exit = seen.exit;
                 return conclude(a, ADMISSION_CLEARED, "waiting protects no client: %s", exit_text(a->exit));
         }
@@ -480,10 +481,10 @@ enum admission_action admission_on_check(struct admission *a, const struct check
         if (!only_observes(a))
                 return take_slot(a);
         if (ruling.decision == RULING_GO)
-                return clear(a, ruling.gap, "");
+                return clear(a, gate_gap(ruling, NULL), "");
         /* The facts in a check omit the exits, which only a check with the gate's request opens. */
         if (c->ruling.decision == RULING_GO && stop_cause_is_exit(c->ruling.cause))
-                return clear(a, c->ruling.gap, stop_cause_text(c->ruling.cause));
+                return clear(a, gate_gap(c->ruling, NULL), stop_cause_text(c->ruling.cause));
         if (ruling.cause == CAUSE_SLOT_HELD && c->common.holders.n > 0)
                 return wait_for_holder(a, c->common.holders.items);
         check_explain(c, ruling.cause, &why);
@@ -529,12 +530,11 @@ enum admission_action admission_on_drain(struct admission *a, const struct contr
                 return wait_for_holder(
                         a, &(struct doc_drain){.broker = r->slot->broker, .state = r->slot->state});
         gate_decide(&(struct gate_heard){.broker = a->node, .result = r}, &v);
-        a->drain_gap = r->ruling.gap;
+        a->drain_gap = v.gap;
         a->exit = v.allow ? exit_of_cause(r->ruling.cause) : EXIT_NONE;
         if (v.allow && r->drain && !r->drain->drain_id[0] && stop_cause_is_exit(r->ruling.cause))
                 return claim_turn(a);
-        return v.allow ? clear(a, r->ruling.gap, r->has_cause ? r->message : "")
-                       : admission_defer(a, v.message);
+        return v.allow ? clear(a, v.gap, r->has_cause ? r->message : "") : admission_defer(a, v.message);
 }
 
 bool admission_is_silence(const struct admission *a, const struct controller_result *r)

@@ -8,6 +8,7 @@
 
 #include "base/json_get.h"
 #include "base/text.h"
+#include "core/drain_evidence_core.h"
 #include "base/parse.h"
 #include "driver/check_facts_core.h"
 
@@ -213,18 +214,41 @@ static void still_draining(const struct gate_heard *h, const struct drain_answer
                                a->blocked[0].topic, a->blocked[0].partition, a->blocked[0].reason);
 }
 
+enum stop_gap gate_gap(struct ruling ruling, const struct drain_answer *a)
+{
+        bool is_shutdown = a && a->state == CONTROLLER_CLUSTER_STOP;
+        /* A gate never queries the broker's own count. */
+        struct stop_evidence e =
+                drain_evidence(is_shutdown ? DRAIN_CLUSTER_STOP : DRAIN_CLEARED, DRAIN_WHY_NONE, ruling,
+                               &(struct stop_proof){0}, DRAIN_UNKNOWN);
+
+        if (a) {
+                e.forced_moves = a->forced.count;
+                e.records_at_risk = a->forced.records_at_risk;
+        }
+        return stop_outcome_of(&e).gap;
+}
+
+static void allow_granted(const struct controller_result *r, struct gate_verdict *v)
+{
+        v->allow = true;
+        v->gap = gate_gap(r->ruling, r->drain);
+        if (v->gap != GAP_NONE)
+                (void)snprintf(v->message, sizeof(v->message), GATE_UNPROTECTED "%.400s",
+                               r->has_cause && v->gap == r->ruling.gap ? r->message : stop_gap_text(v->gap));
+}
+
 /* A drain that has finished proves nothing about now: another replica may have failed since. */
 static void obey_ruling(const struct gate_heard *h, struct gate_verdict *v)
 {
         const struct controller_result *r = h->result;
         const char *why = r->has_cause ? r->message : stop_gap_text(r->ruling.gap);
 
-        v->allow = r->ruling.decision == RULING_GO;
-        if (!v->allow)
+        if (r->ruling.decision == RULING_GO)
+                allow_granted(r, v);
+        else
                 (void)snprintf(v->message, sizeof(v->message), "broker %" PRId32 " cannot stop yet: %.400s",
                                h->broker, why ?: stop_gap_text(GAP_UNCHECKED));
-        else if (r->ruling.gap != GAP_NONE)
-                (void)snprintf(v->message, sizeof(v->message), GATE_UNPROTECTED "%.400s", why);
 }
 
 enum gate_next gate_next(const struct controller_result *r)
@@ -256,7 +280,7 @@ void gate_decide(const struct gate_heard *h, struct gate_verdict *ret)
         else if (r->drain->zookeeper_down)
                 nobody_answers(h, ret);
         else if (r->drain->state == CONTROLLER_CLUSTER_STOP)
-                let_go(ret, "");
+                allow_granted(r, ret);
         else if (r->drain->state == CONTROLLER_CLEARED ||
                  (r->drain->state == CONTROLLER_DRAINED && r->drain->remaining == 0))
                 obey_ruling(h, ret);
@@ -299,7 +323,7 @@ void gate_decide_dry(const struct gate_heard *h, struct gate_verdict *ret)
         if (ruling.decision != RULING_GO)
                 reason_format(&text, "the eviction would %s: %.500s",
                               ruling.decision == RULING_WAIT ? "wait" : "be rejected", why.text);
-        else if (ruling.gap != GAP_NONE)
+        else if (gate_gap(ruling, NULL) != GAP_NONE)
                 reason_format(&text, GATE_UNPROTECTED "%.500s", why.text);
         else if (ruling.cause == CAUSE_NONE && strcmp(c->drain_state, "drained") != 0 &&
                  strcmp(c->drain_state, "cleared") != 0)

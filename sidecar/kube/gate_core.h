@@ -48,6 +48,7 @@ struct gate_heard {
 
 struct gate_verdict {
         bool allow;
+        enum stop_gap gap;  /* of a stop that the cluster has granted */
         int code;           /* of a refusal: 429 asks to come again */
         int retry_after_s;  /* of a refusal that the client's library is to repeat by itself; usually 0 */
         char message[1400]; /* why not, or a warning */
@@ -58,6 +59,8 @@ enum gate_next { GATE_ANSWER, GATE_RENEW, GATE_START };
 /* What to do about what the controller said of a drain that nobody has been asked for: it goes on as long as
  * somebody renews it. */
 enum gate_next gate_next(const struct controller_result *r);
+/* The gap of a stop that @ruling permits. @a: its drain, or NULL for a prediction. */
+enum stop_gap gate_gap(struct ruling ruling, const struct drain_answer *a);
 /* L1: only a drain that has reached zero lets a pod go, or that there is nothing to drain. */
 void gate_decide(const struct gate_heard *h, struct gate_verdict *ret);
 /* Whether single.replica.policy forbids the stop. The cluster does not know that policy, so a gate checks it

@@ -79,6 +79,8 @@ class StopRecords(SuccessorCase):
         self.undo(BYSTANDER)
         record = self.record_of(hook)
         self.assertEqual((record["gap"], record["records_at_risk"]), ("records_at_risk", RECORDS))
+        history = c.wait_for("a controller responds", lambda: self.cluster.get("/v1/drains"))["drains"]
+        self.assertEqual([d["gap"] for d in history if d["drain_id"] == record["drain_id"]], ["records_at_risk"])
 
     def test_a_shutdown_waits_until_the_follower_has_the_records(self):
         self.create()

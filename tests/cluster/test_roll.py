@@ -125,6 +125,7 @@ class Roll(ClusterCase):
         self.assertTrue(all(self.lives()[i] != before[i] for i in before))
         self.assertIn("complete: 3 brokers", r.stdout)
         self.assertEqual(r.stdout.count("its stop: drained"), 3, r.stdout)
+        self.assertNotIn("unprotected", r.stdout)
 
     def test_killed_at_any_moment_it_goes_on_where_it_was_and_never_are_two_down(self):
         seed = int(os.environ.get("STEPDOWN_SEED", "0")) or random.SystemRandom().randrange(1, 1 << 31)
@@ -219,7 +220,8 @@ class Roll(ClusterCase):
     def test_an_unprotected_stop_ends_the_roll_unless_it_can_never_be_safe(self):
         path = self.dir / "fake-stop.json"
         for record, status, shown in (
-            ({"verdict": "skipped"}, 80, "skipped"),
+            ({"verdict": "skipped"}, 80, "skipped, unprotected"),
+            ({"verdict": "none", "gap": "unchecked"}, 0, "none, unprotected"),
             ({"verdict": "drained", "gap": "unsafe"}, 80, "drained, unprotected"),
             ({"verdict": "drained", "gap": "too_few_replicas"}, 0, "drained, unprotected"),
         ):
@@ -228,6 +230,11 @@ class Roll(ClusterCase):
             r = self.roll("--verdict", f"cat {path}")
             self.assertEqual(r.returncode, status, r.stdout + r.stderr)
             self.assertIn(f"its stop: {shown}", r.stdout)
+
+    def test_a_record_that_cannot_be_parsed_is_reported(self):
+        r = self.roll("--brokers", "2", "--verdict", "echo garbage")
+        self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
+        self.assertIn("the result of the stop is unknown", r.stdout)
 
     def test_a_dry_run_says_the_order_and_changes_nothing(self):
         before, controller = self.lives(), self.cluster.controller().id

@@ -62,6 +62,13 @@ class StatusPage(PageChecks, DrainCase):
         self.wait_text("#groups", "billing\torders\t0\t1,247", "shipping\torders\t0\t7")
         self.screenshot()
 
+    def test_the_history_marks_a_drained_stop_that_was_unprotected(self):
+        self.cluster.create_topic("no-spare", 1, 3, min_insync_replicas=3)
+        self.addCleanup(self.cluster.client, "topics", "delete", "no-spare", "--bootstrap", self.cluster.bootstrap)
+        self.restart(self.follower())
+        self.open(self.cluster.controller())
+        self.wait_text("#drains .bad", "drained, unprotected (too few replicas)")
+
     def test_users_text_stays_text(self):
         self.lag_behind(MARKUP, 1)
         self.drain(1, reason=MARKUP, requested_by=MARKUP)

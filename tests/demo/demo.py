@@ -23,6 +23,7 @@ from pathlib import Path
 
 import bad_config
 import cluster as c
+import stop_outcome
 from host_cluster import HOSTS, HostsCluster, run
 from secure_cluster import SecureCluster
 
@@ -332,7 +333,8 @@ class Demo:
             "leaders": leaders,
             "restart_s": restart_s,
             "sync_s": sync_s,
-            "verdict": drained["verdict"] if drained else "killed",
+            "verdict": stop_outcome.describe(drained) if drained else "killed",
+            "is_protected": bool(drained) and stop_outcome.is_protected(drained),
             "remaining": drained["remaining"] if drained else 0,
         }
         self.rows.append(row)
@@ -398,7 +400,7 @@ class Demo:
                 print(f"broker {i}: {line}")
 
     def conclude(self, t):
-        drains = sum(r["verdict"] == "drained" for r in self.rows)
+        drains = sum(r["is_protected"] for r in self.rows)
         remaining = sum(max(r["remaining"] or 0, 0) for r in self.rows)
         print()
         print("broker     leaders  restart   back in sync  verdict        remaining")

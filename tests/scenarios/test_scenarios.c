@@ -11,6 +11,7 @@
 #include "stop/ruling_json.h"
 #include "drain/sidecar_config.h"
 #include "../sim/fake_gate.h"
+#include "../sim/hook_outcome.h"
 #include "scene_view.h"
 
 #define TOLERANCE_MS 6000 /* one retry after the longest backoff */
@@ -200,6 +201,7 @@ static void feed(struct drain_event ev)
         struct drain_effects fx;
 
         for (;;) {
+                hook_add_proof(&ev, true);
                 drain_handle(&scene.core, &ev, scene.now_ms, &fx);
                 if (scene.core.broker_asked)
                         ev = broker_response();
@@ -307,8 +309,7 @@ static void expect(int64_t at_ms, char *const words[])
         if (scene.admitted.is_allowed) {
                 expect_go(scene.admitted_ms, scene.admitted.gap, scene.admitted.exit, at_ms, words + 1);
         } else if (is(outcome, "go")) {
-                expect_go(d->ended_ms, drain_gap(d->state, d->why, d->ruling.gap), drain_exit(d), at_ms,
-                          words + 1);
+                expect_go(d->ended_ms, hook_outcome(d).gap, drain_exit(d), at_ms, words + 1);
         } else {
                 require(d->ended_ms >= at_ms - TOLERANCE_MS, "the wait has ended earlier");
                 require(drain_phase_exit_status(d->state) != 0, "the command succeeds");

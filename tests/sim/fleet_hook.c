@@ -3,6 +3,7 @@
 
 #include "stop/ruling_json.h"
 #include "fleet.h"
+#include "hook_outcome.h"
 
 static struct drain_params params_of(const struct stop *s)
 {
@@ -112,7 +113,7 @@ static struct drain_event query_cluster(struct member *m, enum drain_call call)
 static void finish(struct member *m)
 {
         const struct drain *d = &m->stop.core;
-        enum stop_gap gap = drain_gap(d->state, d->why, d->ruling.gap);
+        enum stop_gap gap = hook_outcome(d).gap;
 
         if (fleet.trace)
                 printf("%5lld s: node %d ends as %s (%s), gap %s\n", (long long)(fleet.now_ms / SECOND),
@@ -140,6 +141,7 @@ void hook_wake(struct member *m)
         }
         for (;;) {
                 ev.random = (uint32_t)fleet_below(INT32_MAX) * 2;
+                hook_add_proof(&ev, fleet.kafka);
                 drain_handle(&s->core, &ev, fleet.now_ms, &fx);
                 /* Either response of a round may arrive first. */
                 if (s->core.call != DRAIN_CALL_NONE && (!s->core.broker_asked || fleet_below(2) == 0))

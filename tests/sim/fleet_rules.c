@@ -1,6 +1,7 @@
 /* Removes one rule of the product. The linker's --wrap routes calls between the cores through this file,
  * which withholds the input that the rule depends on. */
 #include "controller/model/stop_check_core.h"
+#include "stop/outcome_core.h"
 #include "fleet.h"
 
 enum kind {
@@ -101,7 +102,7 @@ __typeof__(stop_check_worth_waiting) __real_stop_check_worth_waiting, __wrap_sto
 __typeof__(queue_must_yield) __real_queue_must_yield, __wrap_queue_must_yield;
 __typeof__(progress_note) __real_progress_note, __wrap_progress_note;
 __typeof__(drain_handle) __real_drain_handle, __wrap_drain_handle;
-__typeof__(drain_gap) __real_drain_gap, __wrap_drain_gap;
+__typeof__(stop_outcome_of) __real_stop_outcome_of, __wrap_stop_outcome_of;
 
 struct ruling __wrap_stop_ruling(const struct stop_facts *facts, struct stop_policy policy)
 {
@@ -190,7 +191,8 @@ void __wrap_drain_handle(struct drain *d, const struct drain_event *event, int64
         __real_drain_handle(d, &ev, now_ms, ret);
 }
 
-enum stop_gap __wrap_drain_gap(enum drain_phase state, enum drain_why why, enum stop_gap ruled)
+struct stop_outcome __wrap_stop_outcome_of(const struct stop_evidence *e)
 {
-        return removed.kind == FAILED_GAP ? ruled : __real_drain_gap(state, why, ruled);
+        return removed.kind == FAILED_GAP ? (struct stop_outcome){.gap = e->ruling.gap}
+                                          : __real_stop_outcome_of(e);
 }

@@ -1,6 +1,7 @@
 /* The stop hooks and sidecars of an incident. They feed the real cores as sidecar/drain/drain_run.c does. */
 #include <stdio.h>
 
+#include "hook_outcome.h"
 #include "incident.h"
 
 #define POLL_MS   (2 * SECOND)
@@ -116,6 +117,7 @@ static void feed(int32_t id, struct drain_event ev)
 
         for (;;) {
                 ev.random = (uint32_t)incident_below(INT32_MAX) * 2;
+                hook_add_proof(&ev, true);
                 drain_handle(&h->core, &ev, world.now_ms, &fx);
                 if (h->core.call != DRAIN_CALL_NONE && (!h->core.broker_asked || incident_below(2) == 0))
                         ev = query_cluster(id);
@@ -128,7 +130,7 @@ static void feed(int32_t id, struct drain_event ev)
         if (!drain_phase_is_ended(h->core.state))
                 return;
         incident_trace(id, drain_phase_name(h->core.state));
-        judge_stop(id, &(struct departure){.gap = drain_gap(d->state, d->why, d->ruling.gap),
+        judge_stop(id, &(struct departure){.gap = hook_outcome(d).gap,
                                            .exit = drain_exit(d),
                                            .is_judged = d->ruling.decision != RULING_NONE,
                                            .is_shutdown = d->state == DRAIN_CLUSTER_STOP});

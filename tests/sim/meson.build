@@ -37,7 +37,7 @@ test('sim/kafka_reboot', exe, suite: 'sim', protocol: 'exitcode', timeout: 120)
 
 wrapped = []
 foreach name : ['stop_ruling', 'shutdown_add', 'shutdown_judge', 'ruling_may_join', 'stop_check_worth_waiting',
-                'queue_must_yield', 'progress_note', 'drain_handle', 'drain_gap']
+                'queue_must_yield', 'progress_note', 'drain_handle', 'stop_outcome_of']
     wrapped += '-Wl,--wrap=' + name
 endforeach
 exe = executable('test_sim_stops',

@@ -9,6 +9,11 @@ def is_protected(account, verdicts=COMPLETED):
     return account["verdict"] in verdicts and not account.get("gap") and not account.get("unprotected")
 
 
+def describe(account):
+    """The outcome for people, such as "drained" or "drained, unprotected"."""
+    return account["verdict"] + ("" if is_protected(account, [account["verdict"]]) else ", unprotected")
+
+
 def assert_protected(account, verdicts=COMPLETED):
     """Requires one of @verdicts, and full protection. Returns @account."""
     if not is_protected(account, verdicts):

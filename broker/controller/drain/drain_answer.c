@@ -54,7 +54,6 @@ static struct ruling rule_and_record(struct controller *c, const struct ctx_brok
         /* The drain keeps the broker in an ISR until its neighbour is back, which a reboot cannot wait for.
          */
         bool stays_needed = host->scope == HOST_GOES_DOWN && host->n_neighbours > 0 && sum->doomed > 0;
-        const struct forced_moves forced = slot_forced_moves(c, b->id);
         struct ruling ruling;
 
         /* This broker may be the leader or the follower of records that are still being copied. */
@@ -68,9 +67,7 @@ static struct ruling rule_and_record(struct controller *c, const struct ctx_brok
         /* The ControlledShutdown that follows knows nothing of the host, and must not erase its gap. */
         if (host->scope == HOST_GOES_DOWN)
                 b->drain->host_gap = ruling.gap;
-        drain_history_gap(
-                c, b->drain,
-                MAX(b->drain->host_gap ?: ruling.gap, stop_transfer_gap(forced.n, forced.records_at_risk)));
+        drain_history_ruled(c, b->drain, b->drain->host_gap ?: ruling.gap);
         return ruling;
 }
 
@@ -139,7 +136,8 @@ static void answer_shutdown(struct controller *c, const struct ctx_broker *b, st
         if (stop_check_broker(c, b, &q->host, 0, NULL, &sum) == 0) {
                 /* The stop also prolongs an outage that its replica was about to end. */
                 res.isr_needed += sum.awaited;
-                (void)rule_and_record(c, b, &q->host, &sum, res.isr_needed);
+                res.gap = rule_and_record(c, b, &q->host, &sum, res.isr_needed).gap;
+                res.gap = b->drain->host_gap ?: res.gap;
         }
         reply(q, &res);
 }

@@ -11,7 +11,7 @@ struct drain_call {
         struct ctl_call call;
         enum ask ask;
         int32_t broker_id;
-        int64_t broker_epoch, deadline_ms, lease_ms, wait_ms;
+        int64_t broker_epoch, deadline_ms, lease_ms, wait_ms, abandoned;
         bool replace, refreshed, cluster_stop, force, overrule;
         bool follows, leaving; /* ControlledShutdown */
         enum stop_intent intent;

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "controller/drain/drain_internal.h"
+#include "stop/outcome_core.h"
 
 #define MAX_BYTES  (256 * 1024)
 #define SWEEP_MS   1000
@@ -330,10 +331,48 @@ static void collect_left(const struct controller *c, const struct ctx_broker *b,
         }
 }
 
+/* Adds the slot's counts to @e, and stores the outcome. True: @z has changed. */
+static bool record_outcome(const struct controller *c, struct znode_drain *z, struct stop_evidence e)
+{
+        const struct slot_holder *h = slot_holder_of(c->drains->slot.cur, z->broker);
+        const char *name;
+
+        if (h && strcmp(h->drain_id, z->id) == 0) {
+                e.forced_moves = h->forced_moves;
+                e.records_at_risk = h->records_at_risk;
+        }
+        name = stop_gap_name(stop_outcome_of(&e).gap) ?: "";
+        if (strcmp(z->gap, name) == 0)
+                return false;
+        (void)snprintf(z->gap, sizeof(z->gap), "%s", name);
+        return true;
+}
+
+static struct stop_evidence final_evidence(const struct controller *c, const struct znode_drain *z,
+                                           enum drain_verdict_kind kind)
+{
+        const struct ctx_broker *b = ctx_broker(&c->ctx, z->broker);
+        bool joins_shutdown = b && b->alive && b->stopping;
+        /* A record begins with a grant. No stop follows a drain that was undone, or that another continues.
+         */
+        struct stop_evidence e = {.ending = ENDING_PENDING,
+                                  .ruling.decision = RULING_GO,
+                                  .recorded = z->gap[0] ? stop_gap_parse(z->gap) : GAP_NONE,
+                                  .proof.leads = z->leaders > 0,
+                                  .leaders = z->remaining};
+
+        if (kind == DRAIN_ENDED_DRAINED)
+                e.ending = ENDING_COMPLETED;
+        else if (kind == DRAIN_ENDED_BROKER_GONE)
+                e.ending = joins_shutdown ? ENDING_SHUTDOWN : ENDING_DIED;
+        return e;
+}
+
 static void close_record(struct controller *c, size_t i, enum drain_verdict_kind kind)
 {
         struct znode_drain *z = &c->drains->history->items[i];
 
+        (void)record_outcome(c, z, final_evidence(c, z, kind));
         z->ended_ms = clock_real_ms();
         z->controller = c->o.broker_id;
         (void)snprintf(z->verdict, sizeof(z->verdict), "%s", end_names[kind]);
@@ -408,16 +447,13 @@ void drain_history_begin(struct controller *c, struct drain *d)
         dirty(c);
 }
 
-void drain_history_gap(struct controller *c, struct drain *d, enum stop_gap gap)
+void drain_history_ruled(struct controller *c, struct drain *d, enum stop_gap gap)
 {
         ptrdiff_t i = find_drain(c, d);
-        struct znode_drain *z = i < 0 ? NULL : &c->drains->history->items[i];
-        const char *name = stop_gap_name(gap) ?: "";
+        const struct stop_evidence e = {.ending = ENDING_PENDING, .ruling.gap = gap};
 
-        if (!z || strcmp(z->gap, name) == 0)
-                return;
-        (void)snprintf(z->gap, sizeof(z->gap), "%s", name);
-        dirty(c);
+        if (i >= 0 && record_outcome(c, &c->drains->history->items[i], e))
+                dirty(c);
 }
 
 void drain_history_changed(struct controller *c, struct drain *d, int from)

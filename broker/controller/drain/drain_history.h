@@ -39,8 +39,8 @@ void drain_history_tick(struct controller *c);   /* often: writes what waits, cl
 void drain_history_begin(struct controller *c, struct drain *d);
 /* Its state has changed from @from. */
 void drain_history_changed(struct controller *c, struct drain *d, int from);
-/* Records the protection that a stop of its broker would lack now. */
-void drain_history_gap(struct controller *c, struct drain *d, enum stop_gap gap);
+/* Records the protection that a stop of its broker would lack now, after a ruling with @gap. */
+void drain_history_ruled(struct controller *c, struct drain *d, enum stop_gap gap);
 /* It is about to be forgotten; its broker and the counts are still as they were. NOT: drained or broker-gone,
  * whichever it is. */
 void drain_history_end(struct controller *c, struct drain *d, enum drain_verdict_kind kind);

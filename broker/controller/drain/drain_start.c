@@ -44,6 +44,9 @@ static void wait_for_pass(struct controller *c, struct drain *d, struct drain_ca
 static void go_on(struct controller *c, struct ctx_broker *b, struct drain_call *q)
 {
         b->drain->overruled |= q->overrule;
+        /* The slot counts only for its holders, so it has missed what the stop lost in the queue. */
+        if (q->abandoned != 0 && slot_forced_moves(c, b->id).n == 0)
+                slot_on_forced(c, b->id, q->abandoned);
         if (q->ask == ASK_SHUTDOWN) {
                 wait_for_pass(c, b->drain, q);
                 return;

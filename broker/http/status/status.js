@@ -253,13 +253,22 @@ async function showSlot() {
   show("slot", lines.length > 0 ? lines : [note("Free.")]);
 }
 
+function drainOutcome(d) {
+  const styles = { active: "busy", drained: "good", cleared: "good", undone: "note" };
+  const verdict = d.verdict || "active";
+  // The gap of an active drain can still close, and no stop follows one that was undone.
+  if (d.gap && verdict !== "active" && verdict !== "undone") {
+    return span("bad", `${verdict}, unprotected (${d.gap.replaceAll("_", " ")})`);
+  }
+  return span(styles[verdict] || "bad", verdict);
+}
+
 function showDrains(drains, whenEmpty = "None yet.") {
-  const styles = { drained: "good", cleared: "good", undone: "note" };
   const readyMs = (d) => d.drained_ms || d.cleared_ms;
   showRows("drains", drains.slice(0, DRAINS_SHOWN).map((d) => [
     span("together", time(d.started_ms)),
     String(d.broker),
-    d.verdict === null ? span("busy", "active") : span(styles[d.verdict] || "bad", d.verdict),
+    drainOutcome(d),
     d.cleared_ms ? span("note", "left to Kafka") : `${number(d.moved)} of ${number(d.leaders)}`,
     readyMs(d) ? duration(readyMs(d) - d.started_ms) : "",
     d.reason,

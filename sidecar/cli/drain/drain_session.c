@@ -723,11 +723,11 @@ static void on_query(const struct drain_answer *a, const char *message, void *us
                 st->state = a->queue.position > 0 ? phase_in_queue(a->ruling) : phases[a->state];
                 st->ruling = a->ruling;
                 st->queue = a->queue;
-                if (st->state == DRAIN_DRAINED || st->state == DRAIN_CLEARED)
-                        message = stop_gap_text(a->ruling.gap) ?: "";
                 st->remaining = a->state == CONTROLLER_NONE ? DRAIN_UNKNOWN : a->remaining;
                 st->moved = a->moved;
                 st->forced = a->forced;
+                if (st->state == DRAIN_DRAINED || st->state == DRAIN_CLEARED)
+                        message = stop_gap_text(drain_status_outcome(st).gap) ?: "";
                 st->rf1_led = a->rf1_led;
                 st->blocked_total = a->blocked_total;
                 st->n_blocked = a->n_blocked;

@@ -93,19 +93,19 @@ static void report_topics(const struct work *w, const char *effect, const char *
         free(text);
 }
 
-static bool has_risked_records(const struct drain_status *st)
-{
-        return st->forced.count > 0 || st->proof.abandoned != 0;
-}
-
 /* No stop follows this drain, and the next drain of its broker would know nothing of what it has cost. */
 static void end_if_records_at_risk(const struct work *w, const struct drain_status *st)
 {
         const struct roll_backend_events *ev = w->drains->events;
         struct roll *roll = &w->drains->record->roll;
         bool has_vanished = !roll_find(roll, w->id)->now.registered || result_of(w, st) == ROLL_NOT_YET;
+        struct stop_evidence e = drain_status_evidence(st);
+        struct stop_outcome outcome;
 
-        if (!has_risked_records(st) && !(has_vanished && st->proof.leads))
+        e.keeps_running = !has_vanished;
+        e.leaders = PROOF_UNKNOWN; /* the cluster's last count may be from after it replaced them */
+        outcome = stop_outcome_of(&e);
+        if (!outcome.has_forced_leaders && !outcome.leaves_leaders)
                 return;
         ev->say(w->id, stop_gap_text(GAP_RECORDS_AT_RISK), ev->userdata);
         roll_end(roll, ROLL_DRAIN_FAILED, w->id, clock_mono_ms());
@@ -119,7 +119,7 @@ static void report_gap(const struct work *w, const struct drain_status *st, stru
 
         note->verdict[0] = '\0';
         /* The next broker could lose records for the same reason. */
-        roll_find(&w->drains->record->roll, w->id)->unclean |= has_risked_records(st);
+        roll_find(&w->drains->record->roll, w->id)->unclean |= drain_status_outcome(st).has_forced_leaders;
         if (!drain_status_unprotected(st))
                 return;
         (void)snprintf(note->verdict, sizeof(note->verdict), "%s, unprotected", drain_phase_name(st->state));

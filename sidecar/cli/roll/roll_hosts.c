@@ -8,6 +8,7 @@
 #include "base/json_get.h"
 #include "base/list.h"
 #include "cli/roll/roll_backend.h"
+#include "core/drain_evidence_core.h"
 
 struct hosts {
         struct roll_backend base;
@@ -72,21 +73,21 @@ static int run_command(struct host_job *j, const char *template)
         return r;
 }
 
-static bool ends_roll(const char *verdict, const char *result, enum stop_gap gap)
+static bool ends_roll(enum stop_ending ending, const char *result, enum stop_gap gap)
 {
-        /* Records of earlier releases name no gap. */
-        static const char *const failures[] = {"incomplete", "no-controller", "skipped", "aborted"};
+        bool was_killed = result && strcmp(result, "success") != 0 && strcmp(result, "exit-code") != 0;
 
-        for (size_t i = 0; i < ARRAY_SIZE(failures); i++)
-                if (strcmp(verdict, failures[i]) == 0)
-                        return true;
-        if (result && strcmp(result, "success") != 0 && strcmp(result, "exit-code") != 0)
+        /* The next host's stop would probably fail in the same way. */
+        if (ending == ENDING_FAILED || was_killed)
                 return true;
+        /* The host has not checked the stop, but the roll's own drain has. */
+        if (ending == ENDING_UNKNOWN && gap == GAP_UNCHECKED)
+                return false;
         /* No later moment would be safer, and such a cluster must still be able to restart. */
         return gap != GAP_NONE && !stop_gap_is_inherent(gap);
 }
 
-/* systemd's result and the drain's verdict. "none" is no sign of harm: the broker was drained before. */
+/* systemd's result and the drain's verdict. */
 static void read_verdict(const struct host_job *j, const char *output)
 {
         const struct roll_backend_events *ev = j->hosts->base.events;
@@ -96,14 +97,19 @@ static void read_verdict(const struct host_job *j, const char *output)
         const json_t *epoch = json_object_get(o, "epoch");
         const struct roll_broker *b = roll_find(&j->hosts->record->roll, j->id);
         bool harm, older = json_is_integer(epoch) && b->epoch >= 0 && json_integer_value(epoch) < b->epoch;
-        enum stop_gap gap = ruling_from_json(o).gap;
+        const struct stop_evidence evidence = drain_evidence_of_record(o);
+        enum stop_gap gap = stop_outcome_of(&evidence).gap;
         /* The roll's own drain has left a verdict only if it was unprotected. */
         bool unprotected = gap != GAP_NONE || json_get_text(o, "unprotected")[0] ||
                            roll_record_note(j->hosts->record, j->id)->verdict[0];
         char text[64];
 
-        if (verdict && !older) {
-                harm = b->unclean || ends_roll(verdict, result, gap);
+        if (!verdict || older) {
+                ev->say(j->id,
+                        "the result of the stop is unknown: the --verdict command printed no record of it",
+                        ev->userdata);
+        } else {
+                harm = b->unclean || ends_roll(evidence.ending, result, gap);
                 (void)snprintf(text, sizeof(text), "%.24s%s%.20s%s", verdict, harm && result ? ", " : "",
                                harm && result ? result : "", unprotected ? ", unprotected" : "");
                 ev->verdict(j->id, text, !harm, ev->userdata);

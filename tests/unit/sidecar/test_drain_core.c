@@ -836,19 +836,11 @@ static void a_stop_that_begins_between_two_sessions_waits_for_the_next(void **st
         assert_int_equal(f.d.epoch, EPOCH);
 }
 
-static void an_exit_during_a_wait_for_replicas_is_unsafe(void **state)
-{
-        (void)state;
-        assert_int_equal(drain_gap(DRAIN_BROKER_GONE, DRAIN_WHY_NONE, GAP_UNSAFE), GAP_UNSAFE);
-        assert_int_equal(drain_gap(DRAIN_BROKER_GONE, DRAIN_WHY_NONE, GAP_NO_SLOT), GAP_NONE);
-}
-
 int main(void)
 {
         static const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_new_epoch_ends_the_drain_only_if_the_process_has_changed),
                 cmocka_unit_test(a_stop_that_begins_between_two_sessions_waits_for_the_next),
-                cmocka_unit_test(an_exit_during_a_wait_for_replicas_is_unsafe),
                 cmocka_unit_test(D2_the_broker_is_asked_for_its_epoch_before_the_request),
                 cmocka_unit_test(a_silent_broker_does_not_keep_the_request_back),
                 cmocka_unit_test(L1_drained_needs_both_views_at_zero_in_two_rounds),

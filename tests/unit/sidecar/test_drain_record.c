@@ -120,6 +120,8 @@ static void a_verdict_survives_failed_starts_but_not_a_later_crash(void **state)
         end_service("exit-code", "exited", "1");
         o = read_record();
         assert_text(o, "verdict", "none");
+        assert_text(o, "gap", "unchecked");
+        assert_true(json_is_string(json_object_get(o, "unprotected")));
         json_decref(o);
 }
 

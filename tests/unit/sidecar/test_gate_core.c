@@ -195,6 +195,21 @@ static void a_drain_is_renewed_and_else_begun(void **state)
         assert_int_equal(gate_next(&r), GATE_ANSWER);
 }
 
+static void an_eviction_after_a_forced_move_is_unprotected(void **state)
+{
+        struct drain_answer a = {.state = CONTROLLER_DRAINED};
+        struct controller_result r = {.http_status = 200, .drain = &a, .ruling.decision = RULING_GO};
+        struct gate_verdict v;
+
+        (void)state;
+        for (; a.forced.count < 2; a.forced.count++) {
+                gate_decide(&(struct gate_heard){.broker = 2, .result = &r}, &v);
+                assert_true(v.allow);
+                assert_int_equal(v.gap, a.forced.count ? GAP_RECORDS_AT_RISK : GAP_NONE);
+                assert_int_equal(strstr(v.message, "acks=1") != NULL, a.forced.count);
+        }
+}
+
 static void a_dry_run_is_let_go_with_a_warning(void **state)
 {
         struct document d = {.check = {.common.freshness = DOC_CURRENT, .drain_state = "none"}};
@@ -241,6 +256,7 @@ int main(void)
                 cmocka_unit_test(a_refusal_for_good_ends_it),
                 cmocka_unit_test(L5_silence_is_not_waited_for_without_end),
                 cmocka_unit_test(a_drain_is_renewed_and_else_begun),
+                cmocka_unit_test(an_eviction_after_a_forced_move_is_unprotected),
                 cmocka_unit_test(a_dry_run_is_let_go_with_a_warning),
                 cmocka_unit_test(the_answer_is_what_the_api_server_passes_on),
         };

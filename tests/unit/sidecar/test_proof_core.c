@@ -13,7 +13,9 @@ static void see(struct stop_proof *p, int64_t process_ms, int64_t epoch, int64_t
         json_auto_t *saved = json_pack("{s:o}", "proof", proof_to_json(p));
 
         *p = proof_from_json(saved); /* any process may continue the stop */
-        proof_note(p, (struct proof_sighting){process_ms, epoch, count, leads});
+        proof_note(p,
+                   &(struct proof_event){.source = PROOF_SIGHTING, .seen = {process_ms, epoch, count, leads}},
+                   PROOF_UNKNOWN);
 }
 
 static void a_stop_answers_for_what_is_abandoned_after_it_begins(void **state)
@@ -36,7 +38,7 @@ static void a_missed_beginning_excuses_nothing(void **state)
         struct stop_proof p = {0};
 
         (void)state;
-        proof_note_silence(&p, true);
+        proof_note(&p, &(struct proof_event){.source = PROOF_HANG}, PROOF_UNKNOWN);
         assert_true(proof_has_led(&p, PROOF_UNKNOWN));
         see(&p, 1, 11, 7, false);
         assert_int_equal(proof_records_at_risk(&p, 0), 7);
@@ -65,10 +67,10 @@ static void a_broker_that_vanishes_with_leaders_is_unprotected(void **state)
         for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
                 s = (struct drain_status){.state = ends[i], .before_stop = true, .remaining = DRAIN_UNKNOWN};
                 drain_status_count_risk(&s);
-                assert_int_equal(drain_status_gap(&s), GAP_NONE);
+                assert_int_equal(drain_status_outcome(&s).gap, GAP_NONE);
                 see(&s.proof, 1, 10, 0, true);
                 drain_status_count_risk(&s);
-                assert_int_equal(drain_status_gap(&s), GAP_RECORDS_AT_RISK);
+                assert_int_equal(drain_status_outcome(&s).gap, GAP_RECORDS_AT_RISK);
         }
 }
 
@@ -87,9 +89,9 @@ static void a_fencing_outlasts_the_brokers_return_if_it_had_leaders(void **state
                 struct stop_proof p = {0};
 
                 see(&p, 0, 0, PROOF_UNKNOWN, cases[i].claims_to_lead);
-                proof_note_fencing(&p, cases[i].leaders);
+                proof_note(&p, &(struct proof_event){.is_fenced = true}, cases[i].leaders);
                 see(&p, 0, 0, PROOF_UNKNOWN, false);
-                proof_note_followers(&p, 0, 0);
+                proof_note(&p, &(struct proof_event){.source = PROOF_FOLLOWERS}, 0);
                 assert_int_equal(proof_records_at_risk(&p, 0), cases[i].at_risk);
         }
 }

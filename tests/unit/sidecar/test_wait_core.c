@@ -5,6 +5,7 @@
 
 #include <cmocka.h>
 
+#include "../../sim/hook_outcome.h"
 #include "core/wait_core.h"
 #include "drain_fixture.h"
 
@@ -76,7 +77,7 @@ static int64_t wait_in_moving_queue(void)
         for (ev.ahead.turn = 1; ev.ahead.turn < 20; ev.ahead.turn++)
                 lasts(ev, 4 * MINUTE_MS);
         assert_false(lasts(ev, HOUR_MS));
-        assert_int_equal(drain_gap(f.d.state, f.d.why, f.d.ruling.gap), GAP_NO_SLOT);
+        assert_int_equal(hook_outcome(&f.d).gap, GAP_NO_SLOT);
         return f.d.ended_ms - f.d.started_ms;
 }
 

@@ -1,4 +1,4 @@
-#include "core/proof_core.h"
+#include "stop/proof_core.h"
 
 #include "base/json_get.h"
 #include "base/util.h"
@@ -8,7 +8,7 @@ static int64_t worse(int64_t a, int64_t b)
         return a == PROOF_UNKNOWN || b == PROOF_UNKNOWN ? PROOF_UNKNOWN : MAX(a, b);
 }
 
-void proof_note(struct stop_proof *p, struct proof_sighting seen)
+static void note_sighting(struct stop_proof *p, struct proof_sighting seen)
 {
         bool is_another_process = p->process_ms != 0 && seen.process_ms != p->process_ms;
         bool has_lost_session = p->process_ms != 0 && seen.epoch != p->epoch;
@@ -29,14 +29,14 @@ void proof_note(struct stop_proof *p, struct proof_sighting seen)
         p->leads = seen.leads;
 }
 
-void proof_note_silence(struct stop_proof *p, bool hangs)
+static void note_silence(struct stop_proof *p, bool hangs)
 {
         /* Such a process was not offline when the stop began, and may have been leading. */
         p->leads |= hangs && !p->has_begun;
         p->has_begun = true;
 }
 
-void proof_note_followers(struct stop_proof *p, int64_t leaders, int64_t unreplicated)
+static void note_followers(struct stop_proof *p, int64_t leaders, int64_t unreplicated)
 {
         if (leaders == PROOF_UNKNOWN)
                 return;
@@ -54,11 +54,17 @@ bool proof_has_led(const struct stop_proof *p, int64_t leaders)
         return leaders == PROOF_UNKNOWN ? p->leads : leaders > 0;
 }
 
-void proof_note_fencing(struct stop_proof *p, int64_t leaders)
+void proof_note(struct stop_proof *p, const struct proof_event *ev, int64_t leaders)
 {
         /* No earlier reading limits the loss, because a fenced leader still acknowledges acks=1 writes. */
-        if (proof_has_led(p, leaders))
+        if (ev->is_fenced && proof_has_led(p, leaders))
                 p->abandoned = PROOF_UNKNOWN;
+        if (ev->source == PROOF_SIGHTING)
+                note_sighting(p, ev->seen);
+        else if (ev->source == PROOF_SILENCE || ev->source == PROOF_HANG)
+                note_silence(p, ev->source == PROOF_HANG);
+        else if (ev->source == PROOF_FOLLOWERS)
+                note_followers(p, ev->leaders, ev->unreplicated);
 }
 
 void proof_merge(struct stop_proof *p, const struct stop_proof *other)

@@ -30,17 +30,29 @@ struct proof_sighting {
         bool leads;
 };
 
-void proof_note(struct stop_proof *p, struct proof_sighting seen);
-/* The broker has not responded. If it never has, the stop answers for the whole life of its process.
- * @hangs: a Stepdown broker's port has accepted the request. */
-void proof_note_silence(struct stop_proof *p, bool hangs);
-/* Apache Kafka counts nothing, so its driver's responses stand in: the broker has @leaders, whose followers
- * lack @unreplicated records. Both may be PROOF_UNKNOWN. */
-void proof_note_followers(struct stop_proof *p, int64_t leaders, int64_t unreplicated);
+enum proof_source {
+        PROOF_NOTHING,
+        PROOF_SIGHTING,  /* the broker has responded */
+        PROOF_SILENCE,   /* it has not. If it never has, the stop answers for the whole life of its process */
+        PROOF_HANG,      /* the same, but a Stepdown broker's port has accepted the request */
+        PROOF_FOLLOWERS, /* Apache Kafka counts nothing, so its driver's responses stand in */
+};
+
+/* What one response, or its absence, adds to the proof. Zeroed, it adds nothing. */
+struct proof_event {
+        enum proof_source source;
+        struct proof_sighting seen;
+        /* With PROOF_FOLLOWERS: the broker's leaders, and the records that their followers lack. Both may be
+         * PROOF_UNKNOWN. */
+        int64_t leaders, unreplicated;
+        bool is_fenced; /* by Apache Kafka */
+};
+
+/* Call it only before the verdict, after which the broker is expected to leave. @leaders: the cluster's last
+ * count before @ev, or PROOF_UNKNOWN. */
+void proof_note(struct stop_proof *p, const struct proof_event *ev, int64_t leaders);
 /* Whether the broker may have had leaders, given the cluster's last count, which may be PROOF_UNKNOWN. */
 bool proof_has_led(const struct stop_proof *p, int64_t leaders);
-/* Apache Kafka has fenced the broker before the verdict. @leaders: the last count before that. */
-void proof_note_fencing(struct stop_proof *p, int64_t leaders);
 /* A caller with the proof @other joins the stop of @p, which then covers both. */
 void proof_merge(struct stop_proof *p, const struct stop_proof *other);
 /* The records at risk, given the number that the controller has @counted. Both may be PROOF_UNKNOWN. */
