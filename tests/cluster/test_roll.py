@@ -290,6 +290,32 @@ class Roll(ClusterCase):
         self.assertEqual(r.stdout.count("exit status 255: no route to it"), 1, r.stdout)  # though it is longer than a line of the table
         self.assertIn("the result of the stop is unknown: the --verdict command failed: exit status 1: not yours", r.stdout)
 
+    def hang_one(self):
+        """Returns a broker whose process runs without a registration, and the options that select it."""
+        hung = next(b for b in self.cluster.brokers if b is not self.cluster.controller())
+        hung.freeze()
+        self.addCleanup(lambda: hung.running() and hung.signal(signal.SIGCONT))
+        hung.end_session()
+        self.cluster.wait_brokers(2)
+        (self.dir / "hosts").write_text(f"{hung.id} here\n")
+        others = ",".join(f"http://127.0.0.1:{b.admin_port}" for b in self.cluster.brokers if b is not hung)
+        return hung, ("--hosts", str(self.dir / "hosts"), "--endpoints", others)
+
+    def test_a_hung_broker_is_cured_whatever_an_earlier_record_says(self):
+        hung, args = self.hang_one()
+        pid = hung.pid()
+        r = self.roll(*args, "--stop", f"kill -KILL {pid}", "--between", f"while [ -e /proc/{pid}/exe ]; do sleep 0.1; done",
+                      "--verdict", """echo '{"verdict": "skipped"}'""")
+        self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
+        self.assertIn("not registered; stopping without a drain", r.stdout)
+        self.assertNotEqual(hung.pid(), pid)
+
+    def test_a_process_that_only_registers_again_has_not_been_restarted(self):
+        hung, args = self.hang_one()
+        self.addCleanup(hung.stop)
+        r = self.roll(*args, "--restart", f"kill -CONT {hung.pid()}", "--verdict", "", "--return-timeout", "10s")
+        self.assertEqual((r.returncode, json.loads(self.state.read_text())["why"]), (80, "not_restarted"), r.stdout)
+
     # --- a StatefulSet, by a fake API server ---
 
     def kube(self, **options):
@@ -326,6 +352,17 @@ class Roll(ClusterCase):
         # A broker may hear later than the controller that it is in sync: then the next one is refused, too, and asked for again.
         self.assertEqual(sorted(name for name, status in kube.evictions if status == 201), [f"broker-{i}" for i in sorted(before)])
         self.assertIn("disruption budget", text)
+
+    def test_all_pods_includes_a_current_one_whose_broker_was_not_registered(self):
+        """The fake's pods share an address, so the plan for such a pod comes from an edited state file."""
+        kube, args = self.kube()
+        self.assertEqual(self.roll(*args, "--all-pods", "--brokers", "2").returncode, 0)
+        state, uid = json.loads(self.state.read_text()), kube.pods["broker-2"]["uid"]
+        state["brokers"][0] |= {"phase": "starting", "was_down": True, "epoch": -1, "life": -1, "pod": uid}
+        self.state.write_text(json.dumps(state | {"state": "going", "ended_ms": 0}))
+        r = self.roll("--resume")
+        self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
+        self.assertNotEqual(kube.pods["broker-2"]["uid"], uid)
 
     def test_an_outdated_pod_without_a_broker_is_an_error(self):
         kube, args = self.kube()

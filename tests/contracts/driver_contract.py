@@ -154,7 +154,7 @@ class DriverContract(DriverCase):
             gate_warn        |   K   | allowed=true
             sidecar_gate     | S K R | allowed=true
             gate             |   K   | allowed=true
-            roll             | S K   | runs=start
+            roll             | S K   | runs=restart
             roll             |     R | exit=1 error=failed
             hook             | S K   | exit=0 verdict=unknown-broker unprotected=false
             hook             |     R | exit=0 verdict=cleared unprotected=false

@@ -7,8 +7,8 @@
 enum pod_step {
         POD_KEEP,      /* it is up to date */
         POD_RESTART,   /* drain its broker, and replace it */
-        POD_AWAIT,     /* its broker is down or leaving: replace the pod if it is outdated, and stop no other
-                          meanwhile */
+        POD_AWAIT,     /* its broker is down or leaving: replace the pod if it is outdated or all are
+                          wanted, and stop no other meanwhile */
         POD_UNMATCHED, /* it needs a restart and may serve, but under an address that does not name it */
 };
 

@@ -111,7 +111,7 @@ static void enter(struct roll_broker *b, enum roll_phase phase, int64_t now_ms)
         b->attempts = 0;
         b->retry_at_ms = 0;
         if (phase == ROLL_WAITING || phase == ROLL_DONE)
-                b->drained = b->down = false;
+                b->drained = b->undrainable = b->down = false;
 }
 
 /* The process that is there now is the one that must end. */
@@ -119,7 +119,7 @@ static void start_over(struct roll_broker *b, enum roll_phase phase, int64_t now
 {
         b->epoch = b->now.epoch;
         b->life = b->now.life;
-        b->unchanged = b->drained = b->down = false;
+        b->unchanged = b->drained = b->undrainable = b->down = false;
         enter(b, phase, now_ms);
 }
 
@@ -271,12 +271,32 @@ static bool advance_draining(struct roll *r, struct roll_broker *b, int64_t now_
         return order(b, r->params.split ? ROLL_JOB_STOP : ROLL_JOB_RESTART, ret);
 }
 
+/* A broker that hangs, is cut off or is loading its logs is not registered either. */
+static bool advance_unregistered(struct roll *r, struct roll_broker *b, int64_t now_ms,
+                                 struct roll_order *ret)
+{
+        bool split = r->params.split, is_unseen = b->epoch == ROLL_UNKNOWN;
+        /* The command between must not run beside a live process. */
+        bool needs_stop = split && !b->drained;
+        /* A restart command may fail for a broker that is really down, which then needs a start. */
+        bool needs_restart = !split && is_unseen && b->attempts == 0;
+
+        if (r->state == ROLL_GOING && (needs_stop || needs_restart)) {
+                b->undrainable = true;
+                return order(b, split ? ROLL_JOB_STOP : ROLL_JOB_RESTART, ret);
+        }
+        /* A start leaves a running process alone, so the broker still needs its turn. */
+        b->unchanged |= is_unseen;
+        enter(b, split ? ROLL_CHANGING : ROLL_STARTING, now_ms);
+        return advance(r, b, now_ms, ret);
+}
+
 /* The command failed, or whoever ordered it was killed: the look says how far it came. */
 static bool advance_down(struct roll *r, struct roll_broker *b, int64_t now_ms, struct roll_order *ret)
 {
-        bool split = r->params.split;
+        bool split = r->params.split, is_unseen = b->epoch == ROLL_UNKNOWN;
 
-        if (r->params.any_restart && is_renewed(b, true)) {
+        if (r->params.any_restart && !is_unseen && is_renewed(b, true)) {
                 enter(b, ROLL_RETURNING, now_ms);
                 return false;
         }
@@ -284,18 +304,16 @@ static bool advance_down(struct roll *r, struct roll_broker *b, int64_t now_ms, 
                 /* It may be up or down; only with it may there be a controller that says. A start does no
                  * harm. */
                 if (r->state == ROLL_ENDING) {
-                        b->unchanged = split;
+                        b->unchanged = split || is_unseen;
                         enter(b, ROLL_STARTING, now_ms);
                 }
                 return order(b, ROLL_JOB_START, ret);
         }
-        if (!b->now.registered) {
-                enter(b, split ? ROLL_CHANGING : ROLL_STARTING, now_ms);
-                return advance(r, b, now_ms, ret);
-        }
+        if (!b->now.registered)
+                return advance_unregistered(r, b, now_ms, ret);
         if (b->drained && r->state == ROLL_GOING)
                 return order(b, split ? ROLL_JOB_STOP : ROLL_JOB_RESTART, ret);
-        if (is_renewed(b, false))
+        if (is_unseen || is_renewed(b, false))
                 start_over(b, ROLL_DRAINING, now_ms);
         else
                 enter(b, ROLL_DRAINING, now_ms);
@@ -350,8 +368,10 @@ static bool displaced_is_settling(struct roll *r, struct roll_broker *b, bool in
 static void advance_returning(struct roll *r, struct roll_broker *b, int64_t now_ms)
 {
         bool renewed = is_renewed(b, true);
+        /* The roll never saw the old process. An ordinary turn shows whether the command replaces it. */
+        bool may_have_survived = b->epoch == ROLL_UNKNOWN && !b->was_down && b->now.has_reregistered;
 
-        if (renewed && b->unchanged) {
+        if (renewed && (b->unchanged || may_have_survived)) {
                 start_over(b, ROLL_WAITING, now_ms);
         } else if (displaced_is_settling(r, b, renewed && b->now.caught_up, now_ms)) {
                 b->progress_ms = now_ms;
@@ -391,8 +411,13 @@ static bool advance(struct roll *r, struct roll_broker *b, int64_t now_ms, struc
                 return false;
         switch (b->phase) {
         case ROLL_WAITING:
-                if (is_renewed(b, false))
+                /* It may be the same process, and it can be drained now. */
+                if (b->was_down && b->now.registered) {
+                        b->was_down = false;
+                        start_over(b, ROLL_WAITING, now_ms);
+                } else if (is_renewed(b, false)) {
                         restarted_by_hand(r, b, now_ms);
+                }
                 return false;
         case ROLL_DRAINING:
                 return advance_draining(r, b, now_ms, ret);
@@ -472,7 +497,7 @@ static bool begin_next(struct roll *r, const struct roll_look *look, int64_t now
                 return order(b, ROLL_JOB_CHECK, ret);
         b->single = look->offline;
         b->was_down = false;
-        enter(b, r->params.split ? ROLL_CHANGING : ROLL_RESTARTING, now_ms);
+        enter(b, r->params.split ? ROLL_STOPPING : ROLL_RESTARTING, now_ms);
         return advance(r, b, now_ms, ret);
 }
 
@@ -692,7 +717,8 @@ void roll_check(const struct roll *r)
                 const struct roll_broker *b = &r->brokers[i];
 
                 assert(b->ours || b->phase == ROLL_WAITING);
-                assert((b->job != ROLL_JOB_RESTART && b->job != ROLL_JOB_STOP) || b->drained);
+                assert((b->job != ROLL_JOB_RESTART && b->job != ROLL_JOB_STOP) || b->drained ||
+                       b->undrainable);
                 assert(b->job != ROLL_JOB_CHECK || b->phase == ROLL_WAITING);
                 assert(b->job != ROLL_JOB_CHANGE || b->phase == ROLL_CHANGING);
         }

@@ -5,7 +5,8 @@
  * that a look can tell: whoever takes up the roll of a process that was killed loads the phases and goes on.
  *
  * What holds at all times (roll_check() asserts it):
- *   - a broker is stopped only after its drain ended with "drained", and only while nothing else is wrong;
+ *   - a registered broker is stopped only after its drain ended with "drained", and only while nothing else
+ *     is wrong. Any other cannot be drained, but is stopped too, because its process may still run;
  *   - at most max_away brokers are between their drain and being in sync again, and one at most drains;
  *   - the active controller comes last; whoever was down when the roll began comes first, and
  *     then a broker that has stepped down.
@@ -109,6 +110,7 @@ struct roll_sight { /* one broker in one look */
         int32_t id;
         bool registered, controller, draining, caught_up;
         bool stepped_down;
+        bool has_reregistered;       /* its process has had an earlier registration */
         char fault[24];              /* its health state; empty unless that is a fault */
         int32_t behind;              /* replicas not in sync; ROLL_UNKNOWN */
         int64_t epoch;               /* of its registration: a process may register more than once */
@@ -134,10 +136,11 @@ struct roll_broker {
         bool elsewhere;      /* somebody else restarted it */
         /* not kept on disk */
         bool drained, down; /* by this process */
+        bool undrainable;   /* it was not registered when its stop was ordered */
         bool given_up;
         bool displaced;     /* the roll's next broker has taken the drain slot from it */
         int64_t in_sync_ms; /* since when, if it is displaced; 0: it is not in sync */
-        bool unchanged;     /* the command between did not succeed, and it comes back as it was */
+        bool unchanged;     /* a command did not succeed, and it may come back as it was */
         enum roll_job job;
         int32_t attempts;
         int64_t since_ms, progress_ms, retry_at_ms;

@@ -150,6 +150,10 @@ static void on_end(int status, const char *output, void *userdata)
                         say_no_verdict(j, status, output);
         } else if (status != 0) {
                 command_describe(status, output, text, sizeof(text));
+        } else if (stops && roll_find(&j->hosts->record->roll, j->id)->epoch == ROLL_UNKNOWN) {
+                /* Without an epoch, the record of the crash that the roll repairs would pass for this stop's.
+                 */
+                ev->verdict(j->id, "not drained", true, ev->userdata);
         } else if (stops && verdict[0]) {
                 j->reads_verdict = true;
                 j->command = command_free(j->command);

@@ -222,6 +222,17 @@ static void judge_new(struct pod_job *j, const struct pod *pod)
         }
 }
 
+static bool must_replace(const struct pod_job *j, const struct pod *pod)
+{
+        struct roll_record *record = j->pods->record;
+        /* A pod whose broker is not registered gets no turn, but its process may hang. */
+        bool is_original = roll_find(&record->roll, j->id)->was_down &&
+                           strcmp(pod->uid, roll_record_note(record, j->id)->pod) == 0;
+
+        return j->job == ROLL_JOB_RESTART || strcmp(pod->revision, j->revision) != 0 ||
+               (j->pods->options->all_pods && is_original);
+}
+
 static void on_pod(struct pod_job *j, const struct api_reply *r)
 {
         struct pod pod;
@@ -245,7 +256,7 @@ static void on_pod(struct pod_job *j, const struct api_reply *r)
                 /* The eviction was refused, but the budget protects nothing in a pod that runs no broker. */
                 j->deletes = j->pods->options->delete || pod_plan_is_broken(&pod);
                 replace(j);
-        } else if (!j->victim[0] && (j->job == ROLL_JOB_RESTART || strcmp(pod.revision, j->revision) != 0)) {
+        } else if (!j->victim[0] && must_replace(j, &pod)) {
                 text_copy(j->victim, sizeof(j->victim), pod.uid);
                 replace(j);
         } else {

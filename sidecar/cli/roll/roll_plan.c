@@ -598,7 +598,7 @@ static void print_forecast(const struct roll_broker *b, const char *host, const 
         admin_format_ms(f->drain_ms, time);
         printf("  %4" PRId32 "  %-24.60s  ", b->id, host);
         if (b->was_down)
-                printf("is down: started first\n");
+                printf("is down: restarted first\n");
         else
                 printf("%" PRId32 " leadership%s to move, about %s%s\n", f->leaders,
                        f->leaders == 1 ? "" : "s", time, b->now.controller ? "; the controller: last" : "");

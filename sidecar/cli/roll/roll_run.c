@@ -142,6 +142,9 @@ static const char *phase_text(const struct run *run, const struct roll_broker *b
                 return "is back in service";
         if (b->phase == ROLL_DRAINING && run->record->roll.state == ROLL_ENDING)
                 return "was not stopped; returning it to service";
+        if (b->undrainable && (b->phase == ROLL_RESTARTING || b->phase == ROLL_STOPPING))
+                return b->phase == ROLL_STOPPING ? "not registered; stopping without a drain"
+                                                 : "not registered; restarting without a drain";
         if (run->setup->config->broker_kind == BROKER_KAFKA && undrained[b->phase])
                 return undrained[b->phase];
         return texts[b->phase];

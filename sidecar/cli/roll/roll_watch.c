@@ -27,7 +27,7 @@ struct roll_watch {
         char trouble[400];
 
         struct roll_look look;
-        struct detail details[2 * ROLL_BROKERS_MAX];
+        struct detail details[3 * ROLL_BROKERS_MAX];
         int32_t n_details, n_pending;
         int32_t closely[ROLL_BROKERS_MAX], n_closely;
         roll_look_fn fn;
@@ -196,6 +196,14 @@ static void on_life(const struct controller_result *r, void *userdata)
         detail_over(d);
 }
 
+static void on_registrations(const struct controller_result *r, void *userdata)
+{
+        struct detail *d = userdata;
+
+        d->sight->has_reregistered = r->drain && r->drain->first_epoch > 0;
+        detail_over(d);
+}
+
 static void ask_detail(struct roll_watch *w, struct roll_sight *sight, int endpoint, enum driver_op op,
                        query_fn fn)
 {
@@ -222,6 +230,9 @@ static void ask_details(struct roll_watch *w)
 
                 if (closely)
                         ask_detail(w, &w->look.brokers[i], w->driver->first, DRIVER_BROKER, on_replicas);
+                if (closely && own >= 0)
+                        ask_detail(w, &w->look.brokers[i], w->driver->first, DRIVER_DRAIN_POLL,
+                                   on_registrations);
                 if (own >= 0 && k && (closely || k->life == ROLL_UNKNOWN))
                         ask_detail(w, &w->look.brokers[i], own, DRIVER_OWN_STATUS, on_life);
         }

@@ -56,16 +56,18 @@ static void look(struct rig *g)
                 down += !b->up;
                 behind += !b->up || b->behind > 0 || b->drained || b->stepped_down;
                 if (b->up)
-                        g->look.brokers[g->look.n++] = (struct roll_sight){.id = id,
-                                                                           .registered = true,
-                                                                           .controller = id == g->controller,
-                                                                           .draining = b->drained,
-                                                                           .stepped_down = b->stepped_down,
-                                                                           .caught_up = b->behind == 0,
-                                                                           .behind = b->behind,
-                                                                           .back = b->back,
-                                                                           .epoch = b->epoch,
-                                                                           .life = b->life};
+                        g->look.brokers[g->look.n++] =
+                                (struct roll_sight){.id = id,
+                                                    .registered = true,
+                                                    .controller = id == g->controller,
+                                                    .draining = b->drained,
+                                                    .stepped_down = b->stepped_down,
+                                                    .caught_up = b->behind == 0,
+                                                    .behind = b->behind,
+                                                    .back = b->back,
+                                                    .has_reregistered = b->life != b->epoch * 7,
+                                                    .epoch = b->epoch,
+                                                    .life = b->life};
         }
         g->look.under_replicated = behind * 10;
         g->most_down = MAX(g->most_down, down);
@@ -262,10 +264,83 @@ static void a_broker_of_the_roll_that_is_down_already_comes_first_and_is_not_dra
         look(&g);
         assert_int_equal(roll_begin(&g.r, &params, ids, N, &g.look, 0), 0);
         tick(&g);
-        assert_string_equal(g.log, "start 3");
+        assert_string_equal(g.log, "restart 3");
         g.offline = 0;
         run_until_over(&g);
         assert_int_equal(g.r.state, ROLL_COMPLETE);
+}
+
+static void set_up_without_third(struct rig *g, struct roll_params p)
+{
+        set_up(g, &p);
+        stop(g, 3);
+        look(g);
+        assert_int_equal(roll_begin(&g->r, &p, (const int32_t[]){1, 2, 3}, N, &g->look, 0), 0);
+}
+
+static void an_unregistered_broker_is_stopped_before_its_host_is_changed(void **state)
+{
+        struct rig g;
+
+        (void)state;
+        set_up_without_third(&g, with_a_command());
+        tick(&g);
+        assert_string_equal(g.log, "stop 3, change 3, start 3");
+
+        set_up_without_third(&g, with_a_command());
+        g.result[ROLL_JOB_STOP] = ROLL_FAILED;
+        run_until_over(&g);
+        assert_string_equal(g.log, "stop 3, stop 3, stop 3, start 3");
+        expect_end(&g, ROLL_STOPPED, ROLL_COMMAND_FAILED, 3);
+}
+
+static void a_resumed_roll_repeats_a_stop_that_may_not_have_run(void **state)
+{
+        struct rig g;
+
+        (void)state;
+        set_up(&g, &params);
+        g.r.params = with_a_command();
+        roll_find(&g.r, 3)->phase = ROLL_STOPPING;
+        roll_resume(&g.r, 0);
+        stop(&g, 3);
+        tick(&g);
+        assert_string_equal(g.log, "stop 3, change 3, start 3");
+}
+
+static void a_registration_alone_never_counts_as_a_restart(void **state)
+{
+        struct rig g;
+
+        (void)state;
+        for (size_t i = 0; i < 3; i++) {
+                static const enum roll_phase phases[] = {ROLL_WAITING, ROLL_RESTARTING, ROLL_RETURNING};
+
+                set_up_without_third(&g, params);
+                roll_find(&g.r, 3)->phase = phases[i];
+                roll_find(&g.r, 3)->was_down = phases[i] == ROLL_WAITING;
+                g.b[3].up = true;
+                g.b[3].epoch = ++g.lives;
+                run_until_over(&g);
+                assert_int_equal(g.r.state, ROLL_COMPLETE);
+                assert_non_null(strstr(g.log, "drain 3, restart 3"));
+        }
+}
+
+static void a_stopped_broker_whose_restart_fails_is_started_and_gets_a_turn(void **state)
+{
+        struct rig g;
+
+        (void)state;
+        set_up_without_third(&g, params);
+        g.result[ROLL_JOB_RESTART] = ROLL_FAILED;
+        tick(&g);
+        tick(&g);
+        assert_string_equal(g.log, "restart 3, start 3");
+        g.result[ROLL_JOB_RESTART] = ROLL_OK;
+        run_until_over(&g);
+        assert_int_equal(g.r.state, ROLL_COMPLETE);
+        assert_non_null(strstr(g.log, "drain 3, restart 3"));
 }
 
 static void nobody_is_touched_while_a_broker_outside_the_roll_is_down(void **state)
@@ -780,6 +855,10 @@ int main(void)
                 cmocka_unit_test(the_last_restart_and_concurrent_ones_are_probed_too),
                 cmocka_unit_test(with_a_command_between_each_is_stopped_changed_and_started),
                 cmocka_unit_test(a_broker_of_the_roll_that_is_down_already_comes_first_and_is_not_drained),
+                cmocka_unit_test(an_unregistered_broker_is_stopped_before_its_host_is_changed),
+                cmocka_unit_test(a_resumed_roll_repeats_a_stop_that_may_not_have_run),
+                cmocka_unit_test(a_registration_alone_never_counts_as_a_restart),
+                cmocka_unit_test(a_stopped_broker_whose_restart_fails_is_started_and_gets_a_turn),
                 cmocka_unit_test(nobody_is_touched_while_a_broker_outside_the_roll_is_down),
                 cmocka_unit_test(
                         a_drain_is_undone_when_another_broker_goes_down_and_taken_up_when_it_is_back),
