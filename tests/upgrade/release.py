@@ -11,7 +11,8 @@ THIRD = "4f6f6c5f83b18330b487862288f1e39f30a80878"  # format version 3
 FOURTH = "7eaedc9dce18e124fb517c2c79013e942508a25a"  # format version 4
 FIFTH = "50c0886baca34033d539048019925e793855a63a"  # format version 5
 SIXTH = "201389ed816d2b52e4299a3201e093bcdec94e07"  # format version 6
-COMMITS = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH)
+SEVENTH = "1e0c0c237c7b86fd427185aee42f23675d7b1fc0"  # format version 7
+COMMITS = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH)
 PROGRAMS = ("broker/stepdown-broker", "broker/cli/stepdown", "sidecar/stepdown-sidecar")
 CCACHE = (c.SUPPORT / "setup", "ccache")
 

@@ -47,5 +47,9 @@ class SixthRelease(MixedReleases):
     commit = release.SIXTH
 
 
+class SeventhRelease(MixedReleases):
+    commit = release.SEVENTH
+
+
 if __name__ == "__main__":
     unittest.main()

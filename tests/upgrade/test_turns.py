@@ -66,6 +66,10 @@ class NewControllerWithSixthRelease(NewController):
     commit = release.SIXTH
 
 
+class NewControllerWithSeventhRelease(NewController):
+    commit = release.SEVENTH
+
+
 class ControllerOfFifthRelease(ReleasedController):
     commit = release.FIFTH
 

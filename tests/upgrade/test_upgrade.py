@@ -264,5 +264,9 @@ class RollingUpgradeFromSixthRelease(RollingUpgradeFromSecondRelease):
     commit = release.SIXTH
 
 
+class RollingUpgradeFromSeventhRelease(RollingUpgradeFromSecondRelease):
+    commit = release.SEVENTH
+
+
 if __name__ == "__main__":
     unittest.main()
