@@ -12,8 +12,9 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 from time import monotonic as now
 
+import accounts
 import cluster as c
-from judge import STALL_S, Command, Span, Stop
+from judge import HANDOVER, STALL_S, Command, Span, Stop
 
 POLL_S = 0.2
 
@@ -115,6 +116,10 @@ class Console:
         output = self.execute(command, arguments)
         if command.name == "roll":
             self.drains_seen.clear()
+            latest = {stop.broker: stop for stop in self.history.stops}
+            for broker_id, account in accounts.from_roll(output).items():
+                if broker_id in latest:
+                    latest[broker_id].other_accounts["the roll's summary"] = account
         return command.status, output
 
     def interrupt(self):
@@ -176,15 +181,42 @@ class Console:
             self.note(f"broker {broker.id}: " + ", ".join(f"{key}={stop.record.get(key, 'missing')}"
                                                           for key in ("verdict", "unprotected", "records_at_risk")))
             self.may_terminate.wait()
-            broker.process.terminate()
-            broker.process.wait(120)
-            self.record_exit(broker)
-            stop.exited = now()
-            self.note(f"broker {broker.id} exited with status {broker.process.returncode}")
-            if not any(shutdown.covers(stop.began) for shutdown in self.history.shutdowns):
-                # The broker stays down for long enough that an outage would show.
-                replicated = {name for name, p in self.history.views[-1].partitions.items() if len(p.replicas) > 1}
-                self.watch(STALL_S + 1, lambda: replicated <= self.history.written(stop.exited))
+            self.terminate(broker, stop)
+
+    def stop_without_hook(self, broker):
+        with self.units[broker]:
+            if broker.pid():
+                self.history.stops.append(stop := Stop(broker.id, now(), has_hook=False))
+                self.terminate(broker, stop)
+
+    def terminate(self, broker, stop):
+        file = broker.dir / "data" / HANDOVER
+        file.unlink(missing_ok=True)
+        self.note(f"broker {broker.id}: SIGTERM")
+        stop.signalled, signalled_at = now(), datetime.now(UTC)
+        broker.process.terminate()
+        broker.process.wait(180)
+        self.record_exit(broker)
+        stop.exited = now()
+        record = json.loads(file.read_text()) if file.exists() else {}
+        if not stop.has_hook:
+            verdict_at = datetime.fromisoformat(record["ended_at"]) if record else datetime.now(UTC)
+            stop.ended = stop.signalled + (verdict_at - signalled_at).total_seconds()
+            stop.record, stop.status = record, broker.process.returncode
+        elif record:
+            stop.other_accounts[HANDOVER] = record
+        self.note(f"broker {broker.id} exited with status {broker.process.returncode}")
+        if not any(shutdown.covers(stop.began) for shutdown in self.history.shutdowns):
+            # The broker stays down for long enough that an outage would show.
+            replicated = {name for name, p in self.history.views[-1].partitions.items() if len(p.replicas) > 1}
+            self.watch(STALL_S + 1, lambda: replicated <= self.history.written(stop.exited))
+
+    def read_drain_history(self):
+        drains = self.rig.drain_history()
+        (self.dir / "drains.json").write_text(json.dumps(drains, indent=1))
+        for stop in self.history.stops:
+            if account := accounts.from_history(stop, drains):
+                stop.other_accounts["/v1/drains"] = account
 
     def restart(self, broker):
         with self.units[broker]:

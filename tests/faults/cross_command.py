@@ -1,64 +1,64 @@
 """Cross operations with states and events on real clusters, and judge every stop. See README.md.
 
-Exit status: 0 if every run passed, 1 if one failed, 2 if none could run.
+Exit status: 0 if every run passed, 1 if one failed, 2 if none could run,
+3 if none failed but the machine disturbed one.
 """
 
 import argparse
 import collections
 import dataclasses
 import json
-import multiprocessing
-import os
+import pickle
 import shlex
 import shutil
 import subprocess
 import sys
-import tempfile
 import time
-from concurrent.futures import ProcessPoolExecutor, as_completed
 from pathlib import Path
 
 import cluster as c
 import judge
-import network
+import rig_pool
 from crossing import EVENTS, OPERATIONS, STATES, Case, Crossing, further, pairs
-
-MAX_JOBS = 24  # each needs four addresses below network.CLIENTS
-ISOLATED = "STEPDOWN_CROSS_ISOLATED"
-worker = {}
+from rig_pool import MAX_JOBS
 
 
-def start_worker(jobs):
-    # Linux shares the CPUs among sessions. In a single one, the clients of all runs would starve on a busy machine.
-    os.setsid()
-    worker["job"] = jobs.get()
+def outcome_of(findings, disturbance):
+    """A stall is a failure that the history lacks, so most rules prove nothing after one."""
+    if any(not disturbance or finding.rule in judge.TIMELESS_RULES for finding in findings):
+        return "FAILED"
+    return "DISTURBED" if disturbance else "ok"
 
 
-def run_case(case, rig_class, shared, args):
+def run_case(case, rig, directory, args):
     """Returns the report and the figures."""
     began, errors = time.monotonic(), []
-    directory = Path(tempfile.mkdtemp(prefix="stepdown-cross-", dir=args.dir)).resolve()
-    crossing = Crossing(case, rig_class(directory, args.build, shared, worker["job"]), directory)
+    crossing = Crossing(case, rig, directory)
     try:
         crossing.run()
     except (c.ClusterError, OSError, subprocess.SubprocessError) as e:
         errors.append(judge.Finding("unfinished", str(e)))
     h = crossing.history
     findings = judge.judge(h) + errors
-    lines = [f"{'FAILED' if findings else 'ok'} in {time.monotonic() - began:.0f} s: {case}"]
+    outcome = outcome_of(findings, disturbance := crossing.stalls.disturbance)
+    lines = [f"{outcome} in {time.monotonic() - began:.0f} s: {case}", *([disturbance] if disturbance else [])]
     if lost := h.lost():
         lines[0] += f" lost={len(lost)} unprotected={sum(not stop.is_protected for stop in h.stops)}"
     if findings or args.keep:
         (directory / "stops.json").write_text(json.dumps([dataclasses.asdict(stop) for stop in h.stops], indent=1))
         (directory / "views.log").write_text("".join(f"{view}\n" for view in h.views))
+        (directory / "history.pickle").write_bytes(pickle.dumps(h))
         lines += [*(f"{f.rule}: {f.text}" for f in findings), f"logs: {directory}",
                   f"repeat: {shlex.join([sys.argv[0], '--build', str(args.build), str(case)])}"]
     else:
         shutil.rmtree(directory)
     return "\n    ".join(lines), {
-        "runs": 1, "failed": int(bool(findings)), "stops": len(h.stops),
+        "runs": 1, "passed": int(outcome == "ok"), "failed": int(outcome == "FAILED"),
+        "disturbed": int(outcome == "DISTURBED"), "stops": len(h.stops),
+        "accounts": sum(len(stop.accounts) for stop in h.stops),
         "unprotected": sum(not stop.is_protected for stop in h.stops),
         "forced": sum(stop.forced < stop.ended for stop in h.stops), "acked": len(h.acknowledged),
+        "forwarded": crossing.stale_producer.forwarded if crossing.stale_producer else 0,
         "lost": len(h.lost()), "unverified": int(h.found is None), "missed": int(crossing.missed)}
 
 
@@ -95,27 +95,15 @@ def parse_args(lists):
 
 
 def run_all(rig_class, args):
-    began, totals, context = time.monotonic(), collections.Counter(), multiprocessing.get_context("fork")
-    jobs = context.SimpleQueue()
-    for job in range(args.jobs):
-        jobs.put(job)
-    network.create_switch()
-    with (tempfile.TemporaryDirectory(prefix="stepdown-ensemble-", dir=args.dir) as directory,
-          rig_class.shared(Path(directory), args.build) as shared):
-        pool = ProcessPoolExecutor(args.jobs, context, start_worker, (jobs,))
-        try:
-            for done in as_completed([pool.submit(run_case, case, rig_class, shared, args) for case in args.cases]):
-                report, figures = done.result()
-                print(report, flush=True)
-                totals.update(figures)
-        except KeyboardInterrupt:  # a terminal does not signal the workers' sessions
-            for process in multiprocessing.active_children():
-                process.terminate()
-            raise
-        finally:
-            pool.shutdown(cancel_futures=True)
+    began, totals, disturbed = time.monotonic(), collections.Counter(), []
+    for case, (report, figures) in rig_pool.results(run_case, args.cases, rig_class, args):
+        print(report, flush=True)
+        totals.update(figures)
+        disturbed += [case] * figures["disturbed"]
+    if disturbed:
+        print("repeat on a quieter machine:", *disturbed)
     print("cross:", *(f"{key}={n}" for key, n in totals.items()), f"seconds={time.monotonic() - began:.0f}")
-    return 1 if totals["failed"] else 0
+    return 1 if totals["failed"] else 3 if disturbed else 0
 
 
 def main(rig_class, lists=(OPERATIONS, STATES, EVENTS)):
@@ -126,11 +114,7 @@ def main(rig_class, lists=(OPERATIONS, STATES, EVENTS)):
         return 0
     try:
         args.build = c.find_build(args.build).resolve()
-        if ISOLATED not in os.environ:
-            if why := network.unavailable():
-                raise c.ClusterError(why)
-            command = [*network.ISOLATE, sys.executable, str(c.SUPPORT / "reaper.py"), sys.executable, *sys.argv]
-            os.execvpe(command[0], command, os.environ | {ISOLATED: "1"})
+        rig_pool.isolate()
         return run_all(rig_class, args)
     except (c.ClusterError, OSError) as error:
         print(f"cross: {error}", file=sys.stderr)

@@ -15,17 +15,21 @@ from typing import NamedTuple
 import cluster as c
 import judge
 from console import Console, end
-from judge import Span
+from judge import BadLink, Span
+from producers import IdempotentProducer, StaleProducer
+from stalls import StallWatch
 from witnesses import Witnesses
 
-OPERATIONS = ("stop", "restart", "drain", "roll", "demote", "decommission", "shutdown")
-STATES = ("healthy", "behind", "dead", "drained", "catching-up", "reassigning", "stuck")
+OPERATIONS = ("stop", "restart", "drain", "roll", "demote", "decommission", "shutdown", "sigterm", "two-stops")
+STATES = ("healthy", "behind", "dead", "drained", "catching-up", "reassigning", "stuck", "cut-off", "lagging",
+          "returning", "queued", "leads-nothing")
 EVENTS = ("none", "crash-this", "crash-other", "crash-controller", "expire-this", "expire-other", "expire-controller",
-          "expire-all", "restart-sidecar", "restart-hook", "lose-other", "lose-controller")
+          "expire-all", "restart-sidecar", "restart-hook", "lose-other", "lose-controller", "zookeeper-down")
 
 LINK_BYTES_PER_S = 16000
 BACKLOG_KB = 224  # per partition; followers need longer for it than a session needs to expire
 DWELL_S = 4
+NOTICE_S = 20  # brokers have noticed a broken link by then
 LIMIT_S = 300  # for a cluster that never comes to rest
 
 
@@ -71,6 +75,7 @@ class Crossing:
         self.event_over, self.repairing = threading.Event(), threading.Event()
         self.undo, self.retired, self.missed = [], set(), False
         self.brokers = self.console = self.clients = self.this = self.other = self.third = None
+        self.stalls, self.stale_producer = StallWatch(directory, rig.pids), None
 
     def choose(self, question, options):
         """Each choice depends only on the case, not on the order in which threads make them."""
@@ -103,7 +108,7 @@ class Crossing:
     def cast(self):
         """`this` is the subject of the operation, `other` that of an event, and `third` that of the state."""
         controller = self.rig.controller()
-        first, *rest = [b for b in self.brokers if b is not controller]
+        first, *rest = [b for b in self.brokers if b is not controller][::self.choose("order", (1, -1))]
         self.this, self.other, self.third = self.choose("roles", [
             (first, rest[0], controller), (first, rest[0], controller), (controller, first, rest[0])])
         if self.case.event.endswith("controller") and self.third is controller:
@@ -118,6 +123,8 @@ class Crossing:
                   "two": ([self.choose("two", list(itertools.permutations(ids, 2)))], 1),
                   "three": ([(ids * 2)[i:i + 3] for i in range(len(ids))], 2)}
         for topic, (rows, min_isr) in topics.items():
+            if self.case.state == "leads-nothing":
+                rows[:] = [sorted(row, key=lambda i: i == self.this.id) if len(row) > 1 else ids[-1:] for row in rows]
             self.require(self.this, "topics", "create", topic, "--replica-assignment-list",
                          ",".join(":".join(map(str, row)) for row in rows),
                          "--config", f"min.insync.replicas={min_isr}")
@@ -140,18 +147,61 @@ class Crossing:
         self.slow_down()
         self.clients.burst(BACKLOG_KB)
 
-    def state_stuck(self):
-        """A follower copies nothing from one leader, until that has removed it from the ISR."""
-        leader = self.choose("stuck at", (self.this, self.third))
+    def state_leads_nothing(self):
+        """create_topics() has arranged it."""
 
+    def spoil(self, links, pairs):
+        """Impairs some links. @pairs: the (follower, leader) of each."""
+        for follower, leader in pairs:
+            self.history.bad_links.append(BadLink(follower.id, now(), leader=leader.id))
+            self.slowdowns.callback(end, self.history.bad_links, follower.id)
+        self.impair(links)
+
+    def keep_until_noticed(self):
+        """The bad links last until their followers have left the ISRs, because only then does an outage show."""
         def is_noticed():
-            return all(p.leader != leader.id or self.other.id not in p.isr
-                       for p in self.history.views[-1].partitions.values())
+            return not any(p.leader == link.leader and link.broker in p.isr for link in self.history.bad_links
+                           for p in self.history.views[-1].partitions.values())
 
-        self.impair(self.rig.block_link(self.other, leader))
         self.slowdowns.callback(self.console.watch, DWELL_S)
         self.slowdowns.callback(self.console.watch, self.history.patience_s, is_noticed)
+
+    def cut_off_other(self, peer):
+        self.spoil(self.rig.cut_link(self.other, peer), [(self.other, peer), (peer, self.other)])
+
+    def slow_down_other(self):
+        self.spoil(self.rig.slow_links(LINK_BYTES_PER_S, [self.other]),
+                   [(self.other, b) for b in self.brokers if b is not self.other])
+
+    def state_stuck(self):
+        """A follower cannot connect to one leader."""
+        leader = self.choose("stuck at", (self.this, self.third))
+        self.spoil(self.rig.block_link(self.other, leader), [(self.other, leader)])
+        self.keep_until_noticed()
         self.clients.burst(BACKLOG_KB // 7)
+
+    def state_cut_off(self):
+        """The two brokers that would remain exchange no packets."""
+        self.cut_off_other(self.third)
+        self.keep_until_noticed()
+        self.clients.burst(BACKLOG_KB // 7)
+
+    def state_lagging(self):
+        """One follower keeps copying, but is so far behind that it will leave the ISRs."""
+        self.slow_down_other()
+        self.keep_until_noticed()
+        self.clients.burst(4 * BACKLOG_KB)
+
+    def state_returning(self):
+        """A broker has returned with a backlog, and cannot reach one of the two that are in sync."""
+        self.console.crash(self.other)
+        self.expect_service()
+        self.clients.burst(3 * BACKLOG_KB)
+        self.expect_service()
+        self.slow_down_other()
+        self.cut_off_other(self.this if self.third is self.rig.controller() else self.third)
+        self.console.start(self.other)
+        self.console.watch(NOTICE_S)
 
     def state_dead(self):
         self.console.crash(self.third)
@@ -217,6 +267,16 @@ class Crossing:
     def operation_stop(self):
         self.console.stop(self.this)
 
+    def operation_sigterm(self):
+        if self.case.event == "zookeeper-down":  # or the stop would be over before a broker misses ZooKeeper
+            self.console.may_terminate.wait()
+        self.console.stop_without_hook(self.this)
+
+    def operation_two_stops(self):
+        second = self.console.background(self.console.stop, self.other)
+        self.console.stop(self.this)
+        second.result()
+
     def operation_restart(self):
         self.console.restart(self.this)
 
@@ -270,7 +330,7 @@ class Crossing:
         def is_draining():
             return self.console.drain_state(self.this) not in (None, "idle", "none")
 
-        if self.case.operation not in ("demote", "decommission"):
+        if self.case.operation not in ("demote", "decommission", "sigterm"):
             for seconds in (0.01 * 2**i for i in range(9)):
                 if self.console.watch(seconds, is_late, min(seconds, 0.2)):
                     break
@@ -311,6 +371,19 @@ class Crossing:
             self.console.watch(1)
             if not judge.brokers_at(self.history.shutdowns, now()):
                 self.clients.burst(BACKLOG_KB // 7)  # a busy cluster moves on meanwhile
+
+    def event_zookeeper(self, _down):
+        """It is down for longer than a session, and until the effect of any SIGTERM has shown."""
+        def has_shown():
+            return all(stop.exited + judge.STALL_S + 2 < now() for stop in self.history.stops if stop.signalled < now())
+
+        with self.console.failing(self.brokers, "outage of ZooKeeper"), self.rig.without_zookeeper():
+            self.history.zookeeper_outages.append(Span(None, now()))
+            self.console.watch(DWELL_S)
+            self.console.may_terminate.set()
+            self.console.watch(DWELL_S)
+            self.console.watch(self.history.patience_s, has_shown)
+            end(self.history.zookeeper_outages, None)
 
     def event_restart(self, what):
         if what == "sidecar":
@@ -362,7 +435,7 @@ class Crossing:
 
     def conclude(self, task, what):
         """Ends the task's wait, either by its printed way out or by repairs."""
-        waiting = [stop for stop in self.history.stops if stop.status is None]
+        waiting = [stop for stop in self.history.stops if stop.status is None and stop.has_hook]
         if waiting and not self.history.is_healthy and self.choose(f"force {what}", (True, False, False)):
             self.console.take_way_out(waiting[0])
             self.settle("the forced stop goes ahead", lambda: waiting[0].status is not None)
@@ -372,7 +445,7 @@ class Crossing:
     def play(self):
         console = self.console
         getattr(self, f"state_{self.case.state.replace('-', '_')}")()
-        operation = console.background(getattr(self, f"operation_{self.case.operation}"))
+        operation = console.background(getattr(self, f"operation_{self.case.operation.replace('-', '_')}"))
         if self.case.event != "none":
             kind, target = self.case.event.split("-")
             self.wait_for_the_middle(operation)
@@ -401,8 +474,10 @@ class Crossing:
         """Fills the history. Raises ClusterError if the run cannot reach its end."""
         with contextlib.ExitStack() as stack:
             stack.callback(self.rig.close)
-            self.brokers = self.rig.up(self.case.brokers)
-            stack.callback(self.record_unplanned_expiries)
+            if self.case.event == "zookeeper-down":
+                self.rig.use_own_zookeeper()
+            self.brokers = self.rig.up(self.case.brokers, self.choose("controller", range(1, self.case.brokers + 1)))
+            stack.enter_context(self.stalls)
             self.console = Console(self.rig, self.brokers, self.history, self.dir)
             stack.callback(self.console.close)
             stack.enter_context(self.slowdowns)
@@ -414,12 +489,10 @@ class Crossing:
             clients.repeat(0.5, clients.offer, judge.ALL)
             clients.repeat(0.7, clients.observe)
             c.wait_for("the topics are known", lambda: self.history.views)
+            self.stale_producer = StaleProducer(clients, ("three", 0))
+            clients.spawn(self.stale_producer.run)
+            clients.spawn(IdempotentProducer(clients, ("three", 0)).run)
             self.wait_whole()
             self.play()
             clients.read_back()
-
-    def record_unplanned_expiries(self):
-        for broker, began, ended in self.rig.expiries():
-            if not any(f.broker == broker and f.began < ended and began < f.ended for f in self.history.failures):
-                self.console.note(f"broker {broker} lost its session or stepped down {now() - ended:.0f} s ago")
-                self.history.failures.append(Span(broker, began, ended))
+            self.console.read_drain_history()

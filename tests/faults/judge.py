@@ -2,17 +2,20 @@
 
 The module is pure and knows no kind of broker: fill in a History, and call judge(). All times are seconds on one
 clock. No rule takes slowness for a fault before the cluster has been left alone for History.patience_s.
+Only what the test has staged excuses harm: never enter a failure because a broker has reported one.
 """
 
 import collections
 import math
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 ALL = -1  # acks
 NO_LEADER = -1
 STALL_S = 4  # any process may stall for a little less, so its knowledge may be this old
+HANDOVER = "last-handover.json"
+TIMELESS_RULES = ("committed-loss", "duplicate", "reordered")  # no stall of any length explains these
 
 Partition = tuple[str, int]
 
@@ -20,9 +23,10 @@ Partition = tuple[str, int]
 class Write(NamedTuple):
     partition: Partition
     number: int
-    broker: int  # the one that responded
+    broker: int | None  # the leader that responded, if that is known
     acks: int
     sent: float
+    answered: float = math.inf
 
 
 class Placement(NamedTuple):
@@ -50,6 +54,13 @@ class Span:
 
 
 @dataclass
+class BadLink(Span):
+    """The broker copies slowly or not at all from this leader."""
+
+    leader: int = NO_LEADER
+
+
+@dataclass
 class Command(Span):
     name: str = "stop"
     status: int | None = None
@@ -58,16 +69,23 @@ class Command(Span):
 
 @dataclass
 class Stop(Command):
-    """It ends when the hook releases the broker."""
+    """It ends with its verdict: when the hook releases the broker, or else when the broker writes its record."""
 
     record: dict[str, Any] = field(default_factory=dict)
     exited: float = math.inf
     drain_began: float = math.inf  # if a roll drained the broker before the hook ran
     forced: float = math.inf  # when the operator took the way out
+    signalled: float = math.inf
+    has_hook: bool = True
+    other_accounts: dict[str, dict[str, Any]] = field(default_factory=dict)  # by source, in the form of a record
 
     @property
     def is_protected(self) -> bool:
-        return self.record.get("unprotected", "no record") is None
+        return claims_protection(self.record)
+
+    @property
+    def accounts(self) -> dict[str, dict[str, Any]]:
+        return {"its record": self.record} | self.other_accounts
 
 
 @dataclass
@@ -75,12 +93,16 @@ class History:
     acknowledged: list[Write] = field(default_factory=list)
     rejected: list[Write] = field(default_factory=list)  # with NOT_ENOUGH_REPLICAS
     found: set[tuple[Partition, int]] | None = None  # what a new consumer read at the end
+    logs: dict[Partition, list[int]] = field(default_factory=dict)  # the same in its order
+    retries: collections.Counter[tuple[Partition, int]] = field(default_factory=collections.Counter)  # not idempotent
     views: list[View] = field(default_factory=list)
     stops: list[Stop] = field(default_factory=list)
     commands: list[Command] = field(default_factory=list)
     absences: list[Span] = field(default_factory=list)  # from a process's exit until the next one serves
     failures: list[Span] = field(default_factory=list)  # a crash until it is noticed; an expiry until it is over
-    slowdowns: list[Span] = field(default_factory=list)  # slow links and throttles
+    slowdowns: list[Span] = field(default_factory=list)  # slow or broken links, and throttles
+    bad_links: list[BadLink] = field(default_factory=list)  # of a slowdown that spares the other links
+    zookeeper_outages: list[Span] = field(default_factory=list)  # each is also a failure of every broker
     drains: list[Span] = field(default_factory=list)  # while the operator has reason to believe in one
     demotions: list[Span] = field(default_factory=list)
     shutdowns: list[Span] = field(default_factory=list)  # from the declaration until a newer process serves
@@ -124,6 +146,14 @@ def brokers_at(spans: list[Span], time: float) -> set[int | None]:
     return {span.broker for span in spans if span.covers(time)}
 
 
+def during(spans: Iterable[Span], began: float, ended: float) -> list[Span]:
+    return [span for span in spans if span.began <= ended and began <= span.ended]
+
+
+def claims_protection(record: dict[str, Any]) -> bool:
+    return record.get("unprotected", "no record") is None
+
+
 def names(partitions: Collection[Partition]) -> str:
     return ", ".join(f"{topic}-{number}" for topic, number in sorted(partitions))
 
@@ -161,14 +191,35 @@ def cause_of_loss(h: History, write: Write) -> Span | None:
 def lost_records(h: History) -> Iterator[Finding]:
     causes = [(w, None if w.acks == ALL else cause_of_loss(h, w)) for w in h.lost()]
     for (broker, acks), n in collections.Counter((w.broker, w.acks) for w, cause in causes if not cause).items():
-        yield Finding("unexplained-loss", f"{n} records that broker {broker} acknowledged with acks={acks} are lost")
+        yield Finding("committed-loss" if acks == ALL else "unexplained-loss",
+                      f"{n} records that broker {broker} acknowledged with acks={acks} are lost")
     for stop in h.stops:
-        lost, at_risk = [w.partition for w, cause in causes if cause is stop], stop.record.get("records_at_risk")
-        text = f"stop of broker {stop.broker} lost {len(lost)} records of {names(set(lost))}"
-        if lost and stop.is_protected:
-            yield Finding("protected-loss", f"the protected {text}")
-        elif at_risk is not None and len(lost) > at_risk:
-            yield Finding("understated-risk", f"the {text}, but reported {at_risk} at risk")
+        for source, record in stop.accounts.items():
+            lost, at_risk = [w.partition for w, cause in causes if cause is stop], record.get("records_at_risk")
+            if source == HANDOVER:  # it begins at SIGTERM, and the hook reports the leaders that moved before
+                led = {w.partition for w in h.acknowledged
+                       if w.broker == stop.broker and stop.signalled <= w.sent <= stop.exited}
+                lost = [partition for partition in lost if partition in led]
+            text = f"the stop of broker {stop.broker} lost {len(lost)} records of {names(set(lost))}, but {source}"
+            if lost and claims_protection(record):
+                yield Finding("protected-loss", f"{text} calls it protected")
+            elif at_risk is not None and len(lost) > at_risk:
+                yield Finding("understated-risk", f"{text} reports {at_risk} at risk")
+
+
+def misplaced_records(h: History) -> Iterator[Finding]:
+    for partition, log in h.logs.items():
+        copies = collections.Counter(log)  # in the order of the first copies
+        if extra := [number for number, n in copies.items() if n > 1 + h.retries[partition, number]]:
+            yield Finding("duplicate", f"{names([partition])} has too many copies of the records {extra[:5]}")
+        writes = {w.number: w for w in h.acknowledged if w.partition == partition}
+        latest_sent = -math.inf
+        for write in (writes[number] for number in copies if number in writes):
+            if write.answered < latest_sent:
+                yield Finding("reordered", f"in {names([partition])}, record {write.number} follows one that was "
+                                           "sent after its acknowledgement")
+                break
+            latest_sent = max(latest_sent, write.sent)
 
 
 # --- availability ---
@@ -189,11 +240,14 @@ def is_servable(p: Placement, down: Collection[int | None], crashed: Collection[
 def outages_after(h: History, stop: Stop) -> dict[Partition, float]:
     """When each partition was first proven unwritable while the broker was down. A slow write proves nothing."""
     until = min([a.ended for a in h.absences if a.broker == stop.broker and a.ended > stop.exited]
-                + [s.began for s in h.stops if s.began > stop.exited], default=math.inf)
+                + [s.began if s.began > stop.exited else min(s.ended, s.forced)  # the later verdict answers from then
+                   for s in h.stops if s.ended > stop.ended], default=math.inf)
     proofs = [(w.sent, w.partition) for w in h.rejected if stop.exited <= w.sent < until]
+    # A leader commits nothing while its ISR has a broker that has exited.
     proofs += [(v.time, name) for v in h.views if stop.exited + STALL_S <= v.time < until
-               for name, p in v.partitions.items()
-               if not is_writable(p, {stop.broker}) and name not in h.written(stop.exited, v.time)]
+               for name, p in v.partitions.items() if len(p.replicas) > 1
+               and (stop.broker in p.isr or not is_writable(p, {stop.broker}))
+               and name not in h.written(stop.exited, v.time)]
     return {name: time for time, name in sorted(proofs, reverse=True)}
 
 
@@ -202,9 +256,11 @@ def answers_for_outage(h: History, stop: Stop, partition: Partition, time: float
     # single.replica.policy accepts the outage of a partition with one replica.
     could_serve = stop.broker in set(p.replicas) - down and len(p.replicas) > 1 and is_servable(p, down, crashed)
     failures = [f for f in h.failures if f.began <= time + STALL_S and f.ended > stop.began]
-    # A released stop is not called back, and its verdict may be a moment old.
-    overtaken = any(f.broker != stop.broker and f.broker in p.replicas and f.ended > stop.ended - STALL_S
-                    for f in failures)
+    if any(outage.covers(stop.ended - STALL_S) and outage.covers(time) for outage in h.zookeeper_outages):
+        failures = []  # the verdict knew of the outage, in which no session can expire
+    # A released stop is not called back, and its verdict may be a moment old, but no older than its request.
+    overtaken = any(f.broker in set(p.replicas) - {stop.broker} - (h.down(stop.began) & down)
+                    and f.ended > stop.ended - STALL_S for f in failures)
     was_behind = (stop.broker not in h.placement(partition, min(stop.began, stop.drain_began)).isr
                   or any(f.broker == stop.broker for f in failures))
     # Of two replicas that are both catching up, the partition needs only one.
@@ -214,11 +270,24 @@ def answers_for_outage(h: History, stop: Stop, partition: Partition, time: float
 
 def harmful_stops(h: History) -> Iterator[Finding]:
     for stop in h.stops:
-        if not stop.is_protected or brokers_at(h.shutdowns, stop.began):
+        sources = [source for source, record in stop.accounts.items() if claims_protection(record)]
+        if not sources or brokers_at(h.shutdowns, stop.began):
             continue
         if harmed := [name for name, time in outages_after(h, stop).items() if answers_for_outage(h, stop, name, time)]:
-            yield Finding("protected-outage", f"the protected stop of broker {stop.broker} "
-                                              f"({stop.record.get('verdict')}) left {names(harmed)} unwritable")
+            yield Finding("protected-outage", f"the stop of broker {stop.broker} left {names(harmed)} unwritable, "
+                                              f"but is protected according to {', '.join(sources)}")
+
+
+def ousted_replicas(h: History) -> Iterator[Finding]:
+    """While bad links are all that happens, a leader must keep the followers whose links to it work."""
+    began = min((link.began for link in h.bad_links), default=math.inf)
+    until = min((s.began for s in h.failures + h.stops + h.commands if s.ended > began), default=math.inf)
+    for write in (w for w in h.rejected if began <= w.sent < until - STALL_S):
+        p = h.placement(write.partition, began)
+        unable = {link.broker for link in h.bad_links if link.leader == p.leader} | h.down(began)
+        if is_writable(p, unable):
+            yield Finding("needless-outage", f"{names([write.partition])} rejects acks=all, although its replicas "
+                                             f"{sorted(set(p.isr) - unable)} were in sync and reach their leader")
 
 
 def unserved(h: History, view: View, since: float) -> set[Partition]:
@@ -257,12 +326,34 @@ def endless_waits(h: History) -> Iterator[Finding]:
                 yield Finding("endless-wait", f"`{wait.name}` on broker {wait.broker} waits without a cause")
 
 
+def has_staged_reason(h: History, stop: Stop) -> bool:
+    """Whether the test has done something that this stop could not wait out."""
+    began = min(stop.began, stop.drain_began) - STALL_S
+    if not stop.has_hook or brokers_at(h.shutdowns, stop.began):  # these wait only for seconds
+        others = [s for s in h.absences + h.drains if s.broker != stop.broker]
+        return not h.is_healthy and bool(during(h.failures + h.slowdowns + others, began, stop.ended))
+    # The way out of one stop also takes the drain slot from another.
+    if any(began <= s.forced <= stop.ended for s in h.stops):
+        return True
+    # A stop that continues a drain also reports what a failure has cost that drain.
+    started = max((a.ended for a in h.absences if a.broker == stop.broker and a.ended <= stop.began), default=-math.inf)
+    drains = [c.began for c in h.commands if c.name in ("drain", "roll", "decommission")]
+    return any(f.broker == stop.broker for f in during(h.failures, max(started, min([began, *drains])), stop.ended))
+
+
 def wrong_results(h: History) -> Iterator[Finding]:
-    unprotected = [s for s in h.stops if s.status is not None and not s.is_protected]
+    ended = [s for s in h.stops if s.status is not None]
+    unprotected = [s for s in ended if not s.is_protected]
     is_healthy = h.is_healthy and not h.failures
-    for stop in unprotected if is_healthy else ():
-        yield Finding("false-alarm", f"the stop of broker {stop.broker} in a healthy cluster is unprotected: "
-                                     f"{stop.record.get('unprotected', 'it has no record')}")
+    for stop in ended:
+        alarms = "; ".join(f"{source}: {record.get('unprotected', 'missing')}"
+                           for source, record in stop.accounts.items() if not claims_protection(record))
+        if is_healthy and alarms:
+            yield Finding("false-alarm", f"the stop of broker {stop.broker} in a healthy cluster is unprotected "
+                                         f"({alarms})")
+        elif not stop.is_protected and not has_staged_reason(h, stop):
+            yield Finding("needless-risk", f"the stop of broker {stop.broker} could have waited, but is unprotected "
+                                           f"({alarms})")
     for command in h.commands:
         if command.status and (command.is_way_out or is_healthy):
             yield Finding("no-way-out" if command.is_way_out else "false-alarm",
@@ -272,5 +363,6 @@ def wrong_results(h: History) -> Iterator[Finding]:
 
 
 def judge(h: History) -> list[Finding]:
-    rules = (lost_records, harmful_stops, lasting_faults, endless_waits, wrong_results)
+    rules = (lost_records, misplaced_records, harmful_stops, ousted_replicas, lasting_faults, endless_waits,
+             wrong_results)
     return list(dict.fromkeys(finding for rule in rules for finding in rule(h)))

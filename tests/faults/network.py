@@ -108,8 +108,11 @@ def blocking(links):
 
 
 @contextlib.contextmanager
-def slowing(brokers, bytes_per_second):
-    """Limits the responses of each broker to each other one. Packets below 512 bytes, such as probes, do not queue."""
+def slowing(brokers, bytes_per_second, followers=None):
+    """Limits the responses of each broker to each other one, or to each of @followers.
+
+    Packets below 512 bytes, such as probes, do not queue.
+    """
 
     def tc(broker, *commands):
         subprocess.run([*broker.launcher, "tc", "-batch", "-"], input="\n".join(commands) + "\n", text=True, check=True)
@@ -118,7 +121,7 @@ def slowing(brokers, bytes_per_second):
         ip("link set eth0 gso_max_segs 1", launcher=broker.launcher)  # or 64 KiB would pass as one packet
         commands = ["qdisc add dev eth0 root handle 1: htb",
                     "filter add dev eth0 parent 1: protocol ip prio 1 u32 match u16 0 0xfe00 at 2 classid 1:"]
-        for i, peer in enumerate(brokers, 1):
+        for i, peer in enumerate(followers or brokers, 1):
             commands += [f"class add dev eth0 parent 1: classid 1:{i} htb rate {bytes_per_second}bps quantum 1514",
                          f"filter add dev eth0 parent 1: protocol ip prio 2 u32 match ip dst {peer.host} "
                          f"match ip sport {broker.settings['kafka']} 0xffff classid 1:{i}"]

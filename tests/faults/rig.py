@@ -4,13 +4,10 @@ A rig's brokers have the members of cluster.Broker that concern processes, and a
 """
 
 import contextlib
-import json
-import time
-from datetime import datetime
 
 import cluster as c
 import network
-from ensemble import EnsembleCluster
+from ensemble import EnsembleCluster, Server
 from zk_client import ZooKeeperClient
 
 MAX_BROKERS = 4
@@ -31,12 +28,51 @@ class ChrootedCluster(network.NamespacedCluster):
     def zookeeper_for(self, _broker):
         return f"{','.join(self.servers)}/{self.dir.name}"
 
+    def launch(self, size, controller_id, config):
+        """The controller starts first, so that no election decides which role meets which broker ID."""
+        self.start_zookeeper()
+        self.brokers = [self.broker_class(self, i + 1) for i in range(size)]
+        for broker in self.brokers:
+            broker.configure(config)
+        self[controller_id].start()
+        self.controller()
+        for broker in self.brokers:
+            broker.configure_sidecar(SIDECAR_CONFIG)
+            if broker.id != controller_id:
+                broker.start()
+            broker.start_sidecar()
+        self.wait_brokers(size)
+        c.wait_for("all know the controller", lambda: all(b.try_get("/v1/cluster") for b in self.brokers))
+
 
 class Ensemble(EnsembleCluster, network.NamespacedCluster):
     pass
 
 
-class Rig:
+class NamespacedRig:
+    """What is the same for every kind of broker in a network namespace."""
+
+    brokers = ()
+
+    def slow_links(self, bytes_per_second, followers=None):
+        return network.slowing(self.brokers, bytes_per_second, followers)
+
+    def block_link(self, follower, leader):
+        return network.blocking([(follower, leader)])
+
+    def cut_link(self, one, other):
+        return network.dropping([(one, other.host), (other, one.host)])
+
+    def unreachable(self, broker):
+        return network.unreachable(broker)
+
+    def pids(self):
+        """The processes whose stall disturbs a run."""
+        return [broker.process.pid for broker in self.brokers]
+
+
+class Rig(NamespacedRig):
+    config = BROKER_CONFIG
     patience_s = 45  # longer than any timer that a sound cluster waits for
     has_handover = True  # without one, an election can lose acks=1 records in flight, so only bursts use that
 
@@ -47,22 +83,40 @@ class Rig:
         ensemble = Ensemble(directory, build)
         try:
             ensemble.start_zookeeper()
-            yield [server.address for server in ensemble.servers]
+            yield {server.address: server.process.pid for server in ensemble.servers}
         finally:
             ensemble.stop_zookeeper()
 
     def __init__(self, directory, build, shared, job):
         """@job numbers the rigs that exist at the same time."""
         self.cluster = ChrootedCluster(directory, build)
-        self.cluster.servers, self.cluster.host_offset = shared, job * MAX_BROKERS
-        self.broken_link = ()
+        self.cluster.servers, self.cluster.host_offset = list(shared), job * MAX_BROKERS
+        self.zookeeper_pids, self.own_zookeeper = list(shared.values()), None
 
-    def up(self, brokers):
-        self.cluster.up(brokers, True, BROKER_CONFIG, SIDECAR_CONFIG)
-        return self.cluster.brokers
+    def use_own_zookeeper(self):
+        """Before up(), for a run that calls without_zookeeper()."""
+        self.own_zookeeper = Server(self.cluster.dir / "zk", 1, network.ZOOKEEPER)
+        self.own_zookeeper.configure([])
+        self.cluster.servers = [self.own_zookeeper.address]
+        self.start_own_zookeeper()
+
+    def start_own_zookeeper(self):
+        self.own_zookeeper.start()
+        self.zookeeper_pids = [self.own_zookeeper.process.pid]
+        c.wait_for("ZooKeeper serves", self.own_zookeeper.mode, interval=0.3)
+
+    def up(self, size, controller_id):
+        self.cluster.launch(size, controller_id, self.config)
+        self.brokers = self.cluster.brokers
+        return self.brokers
+
+    def pids(self):
+        return super().pids() + self.zookeeper_pids
 
     def close(self):
         self.cluster.down()
+        if self.own_zookeeper:
+            self.own_zookeeper.kill()
         for broker in self.cluster.brokers:
             broker.unplug()
 
@@ -77,15 +131,8 @@ class Rig:
         """Whether the store of drains and demotions works. An undo rightly fails without it."""
         return True
 
-    def slow_links(self, bytes_per_second):
-        return network.slowing(self.cluster.brokers, bytes_per_second)
-
-    def block_link(self, follower, leader):
-        self.broken_link = (follower, leader)
-        return network.blocking([(follower, leader)])
-
-    def unreachable(self, broker):
-        return network.unreachable(broker)
+    def drain_history(self):
+        return c.wait_for("the drains are listed", lambda: self.cluster.get("/v1/drains"))["drains"]
 
     def wait_sessions(self, what, brokers, condition):
         with ZooKeeperClient(self.cluster.servers[0], 60) as zk:
@@ -102,18 +149,10 @@ class Rig:
             yield
         self.wait_sessions("the brokers register again", brokers, lambda b, session: session or not b.running())
 
-    def expiries(self):
-        """(broker ID, began, ended) of every lost session, because an overloaded machine causes some too.
-
-        The end of a broken link that steps down as isolated has failed in the same way.
-        """
-        for broker in self.cluster.brokers:
-            yield from ((broker.id, at - SESSION_S, at) for at in times_of(broker, "zk-session-over"))
-        for broker in self.broken_link:
-            yield from ((broker.id, at, at + SESSION_S) for at in times_of(broker, "broker-unhealthy"))
-
-
-def times_of(broker, event):
-    """On the monotonic clock."""
-    return [datetime.fromisoformat(json.loads(line)["time"]).timestamp() - time.time() + time.monotonic()
-            for line in broker.log.split("\n")[:-1] if f'"event":"{event}"' in line]
+    @contextlib.contextmanager
+    def without_zookeeper(self):
+        self.own_zookeeper.kill()
+        yield
+        self.start_own_zookeeper()
+        c.wait_for("the brokers have sessions again", lambda: all(
+            (b.try_get("/v1/broker") or {}).get("lease_valid") for b in self.brokers if b.running()), interval=0.3)

@@ -1,8 +1,11 @@
 """For each rule of the judge, histories that break it and similar ones that do not."""
 
+import math
 import unittest
+from collections import Counter
 
-from judge import ALL, NO_LEADER, Command, History, Placement, Span, Stop, View, Write, judge
+import accounts
+from judge import ALL, HANDOVER, NO_LEADER, BadLink, Command, History, Placement, Span, Stop, View, Write, judge
 
 P = ("orders", 0)
 PROTECTED = {"unprotected": None, "records_at_risk": 0}
@@ -16,9 +19,9 @@ def view(time, leader=1, isr=(1, 2, 3), replicas=(1, 2, 3), min_isr=2):
     return View(time, {P: Placement(leader, replicas, isr, min_isr)})
 
 
-def stop(record=PROTECTED, broker=1, **more):
-    """It begins at 10, is released at 20, and the broker exits at 21."""
-    return Stop(broker, 10, 20, status=0, record=record, exited=21, **more)
+def stop(record=PROTECTED, broker=1, forced=15, **more):
+    """It begins at 10, is forced at 15, is released at 20, and the broker exits at 21."""
+    return Stop(broker, 10, 20, status=0, record=record, exited=21, forced=forced, **more)
 
 
 def write(sent, broker=1, acks=ALL, number=0):
@@ -68,8 +71,42 @@ class Records(Case):
         self.expect("unexplained-loss", stops=[stop(unprotected(), broker=2)])
 
     def test_nothing_excuses_a_record_with_acks_all(self):
-        self.expect("unexplained-loss", acknowledged=[write(5, number=1)], failures=[Span(1, 7, 9)],
+        self.expect("committed-loss", acknowledged=[write(5, number=1)], failures=[Span(1, 7, 9)],
                     stops=[stop(unprotected())])
+
+    def test_a_broken_link_excuses_no_loss(self):
+        self.expect("unexplained-loss", stops=[], slowdowns=[Span(None, 1)], bad_links=[BadLink(2, 1, leader=1)])
+
+    def test_every_account_must_report_the_loss(self):
+        self.expect("protected-loss", stops=[stop(unprotected(), other_accounts={"/v1/drains": PROTECTED})])
+        self.expect(stops=[stop(unprotected(), other_accounts={"/v1/drains": unprotected()})])
+
+    def test_the_brokers_own_record_covers_what_it_led_at_sigterm(self):
+        stops = [stop(unprotected(), other_accounts={HANDOVER: PROTECTED}, signalled=20)]
+        self.expect(stops=stops)
+        self.expect("protected-loss", stops=stops, acknowledged=[write(20.5, acks=1, number=1)])
+
+
+class Order(Case):
+    def test_only_a_retry_without_idempotence_may_add_a_copy(self):
+        self.expect("duplicate", logs={P: [0, 1, 1]})
+        self.expect(logs={P: [0, 1, 1]}, retries=Counter({(P, 1): 1}))
+        self.expect("duplicate", logs={P: [1, 1, 1]}, retries=Counter({(P, 1): 1}))
+
+    def test_only_concurrent_writes_may_change_places(self):
+        writes = [Write(P, 0, 1, ALL, 1, 3), Write(P, 1, 1, ALL, 2, 5), Write(P, 2, 1, ALL, 4, 6)]
+        self.expect(acknowledged=writes, logs={P: [1, 0, 2]})
+        self.expect("reordered", acknowledged=writes, logs={P: [2, 1, 0]})
+
+
+class BadLinks(Case):
+    usual = {"bad_links": [BadLink(3, 5, leader=1)], "views": [view(4)], "rejected": [write(20)]}
+
+    def test_a_leader_keeps_the_followers_that_reach_it(self):
+        self.expect("needless-outage")
+        self.expect(views=[view(4, isr=(1, 3))])
+        self.expect(failures=[Span(2, 10, 12)])
+        self.expect("needless-outage", failures=[Span(3, 1, 2), Span(2, 30, 32)])
 
 
 class Outages(Case):
@@ -99,9 +136,23 @@ class Outages(Case):
         self.expect(views=[view(9, 1, (1,), (1,), 1)])
 
     def test_a_released_stop_is_not_called_back(self):
-        self.expect(failures=[Span(3, 19, 20)])
+        self.expect(failures=[Span(3, 19, 20)], absences=[Span(3, 19), Span(1, 21, 30)])
+        self.expect("protected-outage", failures=[Span(3, 9, 20)], absences=[Span(3, 9), Span(1, 21, 30)])
         self.expect("protected-outage", failures=[Span(3, 11, 12)])
         self.expect("protected-outage", failures=[Span(1, 12, 19)])
+
+    def test_every_account_must_report_the_outage(self):
+        self.expect("protected-outage", stops=[stop(unprotected(), other_accounts={HANDOVER: PROTECTED})])
+
+    def test_the_later_of_two_verdicts_answers_for_the_outage(self):
+        self.expect(stops=[stop(), Stop(3, 10, 21.5, status=0, record=unprotected(), exited=22, forced=21)])
+        self.expect("protected-outage", stops=[stop(), Stop(3, 10, 20.5, status=0, record=PROTECTED, exited=21)],
+                    absences=[Span(1, 21), Span(3, 21)], views=[view(9)])
+
+    def test_an_outage_of_zookeeper_excuses_only_an_earlier_verdict(self):
+        for began, rules in ((5, ["protected-outage"]), (19, [])):
+            self.expect(*rules, zookeeper_outages=[Span(None, began)], failures=[Span(b, began) for b in (1, 2, 3)],
+                        absences=[Span(1, 21)], rejected=[], views=[view(4, 2), view(26, 2)])
 
     def test_a_shutdown_excuses_only_until_a_broker_starts(self):
         self.expect(shutdowns=[Span(None, 1, 15)])
@@ -160,9 +211,41 @@ class Results(Case):
         self.expect("false-alarm", is_healthy=True, stops=[stop({})])
         self.expect("false-alarm", is_healthy=True, commands=[Command(1, 0, 1, "roll", 80)])
 
+    def test_no_account_raises_an_alarm_in_a_healthy_cluster(self):
+        self.expect("false-alarm", is_healthy=True, stops=[stop(other_accounts={HANDOVER: unprotected()})])
+
+    def test_a_hook_waits_unless_it_is_forced_or_its_broker_fails(self):
+        stops = [stop(unprotected(), forced=math.inf)]
+        self.expect("needless-risk", stops=stops, slowdowns=[Span(None, 0)], absences=[Span(3, 0)])
+        self.expect("needless-risk", stops=stops, failures=[Span(1, 1, 2), Span(3, 12, 14)])
+        self.expect(stops=stops, failures=[Span(1, 12, 14)])
+        self.expect(stops=stops, failures=[Span(1, 1, 2)], commands=[Command(1, 0, 3, "drain", 0)])
+
+    def test_sigterm_and_a_shutdown_need_something_to_wait_for(self):
+        for has_hook, shutdowns in ((False, []), (True, [Span(None, 0)])):
+            stops = [stop(unprotected(), forced=math.inf, has_hook=has_hook)]
+            self.expect("needless-risk", stops=stops, shutdowns=shutdowns, slowdowns=[Span(None, 0, 2)])
+            self.expect(stops=stops, shutdowns=shutdowns, slowdowns=[Span(None, 0)])
+
     def test_a_roll_fails_after_an_unprotected_stop(self):
         self.expect("silent-roll", stops=[stop(unprotected())], commands=[Command(1, 0, 30, "roll", 0)])
         self.expect(stops=[stop(unprotected())], commands=[Command(1, 0, 30, "roll", 80)])
+
+
+class Accounts(unittest.TestCase):
+    def test_the_history_claims_protection_unless_an_entry_of_the_drain_has_a_gap(self):
+        entry = {"broker": 1, "drain_id": "a", "epoch": 7, "verdict": "drained", "gap": None}
+        hook, harmed = stop({"drain_id": "a"}), entry | {"epoch": 6, "gap": "unsafe"}
+        self.assertEqual(accounts.from_history(hook, [entry, harmed]), {"unprotected": "unsafe"})
+        self.assertEqual(accounts.from_history(hook, [entry, harmed | {"broker": 2}]), {"unprotected": None})
+        self.assertEqual(accounts.from_history(stop({"epoch": 7}, has_hook=False), [entry, harmed]),
+                         {"unprotected": None})
+        self.assertIsNone(accounts.from_history(hook, [entry | {"verdict": "undone"}]))
+
+    def test_a_roll_names_each_stop(self):
+        output = "broker 1: away 3.0 s, its stop: drained\nbroker 2: its stop: drained, unprotected\n"
+        self.assertEqual(accounts.from_roll(output),
+                         {1: {"unprotected": None}, 2: {"unprotected": "drained, unprotected"}})
 
 
 if __name__ == "__main__":

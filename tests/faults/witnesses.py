@@ -46,9 +46,10 @@ class Witnesses:
         topics = [(topic, [(p, batch) for p in range(n)]) for topic, (n, _) in self.topics.items()]
         sent = time.monotonic()
         response = link.ask(0, PRODUCE_VERSION, k.produce_body(PRODUCE_VERSION, topics, acks, timeout_ms=1500))
+        answered = time.monotonic()
         outcomes = {0: self.history.acknowledged, NOT_ENOUGH_REPLICAS: self.history.rejected}
         for partition, [result] in k.produce_answer(PRODUCE_VERSION, response)[0].items():
-            outcomes.get(result["error"], []).append(Write(partition, number, broker.id, acks, sent))
+            outcomes.get(result["error"], []).append(Write(partition, number, broker.id, acks, sent, answered))
 
     def observe(self, link, _broker):
         asked = time.monotonic()
@@ -74,8 +75,12 @@ class Witnesses:
                         action(link, broker, *arguments)
 
         for broker in self.brokers:
-            self.threads.append(threading.Thread(target=run, args=(broker,), daemon=True))
-            self.threads[-1].start()
+            self.spawn(run, broker)
+
+    def spawn(self, client, *arguments):
+        """The client must return once `stopping` is set."""
+        self.threads.append(threading.Thread(target=client, args=arguments, daemon=True))
+        self.threads[-1].start()
 
     def burst(self, kilobytes):
         """Writes about this much to each partition, with acks=1."""
@@ -94,7 +99,7 @@ class Witnesses:
         """None unless a leader returns everything up to a new acks=all record, which proves where the log ends."""
         for broker in self.brokers:
             with contextlib.suppress(OSError, EOFError), Link(broker) as link:
-                last = link.produce(topic, k.batch([b"-1"], timestamp=NO_TIMESTAMP), PRODUCE_VERSION, ALL, partition)
+                last = link.produce(topic, numbered_batch(next(self.numbers), DIGITS), PRODUCE_VERSION, ALL, partition)
                 numbers, offset = [], 0
                 while not last["error"] and (batches := txn_link.fetch_over(link, topic, offset, partition).batches):
                     numbers += [int(value) for batch in batches for _, value in batch.records]
@@ -104,5 +109,6 @@ class Witnesses:
 
     def read_back(self):
         self.close()
-        self.history.found = {(p, number) for p in self.partitions
-                              for number in c.wait_for(f"{p} is read", lambda p=p: self.read_partition(*p), 60, 0.5)}
+        self.history.logs = {p: c.wait_for(f"{p} is read", lambda p=p: self.read_partition(*p), 60, 0.5)
+                             for p in self.partitions}
+        self.history.found = {(p, number) for p, log in self.history.logs.items() for number in log}

@@ -4,6 +4,7 @@ STEPDOWN_KAFKA=3.9 selects ZooKeeper mode. STEPDOWN_BARE=1 runs without sidecars
 """
 
 import contextlib
+import json
 import os
 import signal
 import tempfile
@@ -12,17 +13,18 @@ import cluster as c
 import network
 from crossing import EVENTS, OPERATIONS, STATES
 from kafka_link import Link
-from rig import MAX_BROKERS, SESSION_S, SIDECAR_CONFIG
+from rig import MAX_BROKERS, SESSION_S, SIDECAR_CONFIG, NamespacedRig
 from stock_kafka import SLOT_TOPIC, Node, StockKafka, in_parallel, metadata
 
 VERSION = os.environ.get("STEPDOWN_KAFKA", "4.4")
 IS_KRAFT, IS_BARE = VERSION == "4.4", "STEPDOWN_BARE" in os.environ
 CONTROLLER_ID = 11
 # The KRaft controller takes ZooKeeper's place, and does not fail. Only stops have an equivalent without Stepdown.
-LISTS = (("stop", "restart", "shutdown") if IS_BARE else OPERATIONS,
-         tuple(state for state in (*STATES, "queued") if not (IS_BARE and state in ("drained", "queued"))),
-         tuple(event for event in EVENTS if event != "expire-all" and not (IS_KRAFT and event.endswith("controller"))
-               and not (IS_BARE and event.startswith("restart"))))
+# Kafka writes no record of a stop by SIGTERM alone.
+LISTS = (("stop", "restart", "shutdown") if IS_BARE else tuple(name for name in OPERATIONS if name != "sigterm"),
+         tuple(state for state in STATES if not (IS_BARE and state in ("drained", "queued"))),
+         tuple(event for event in EVENTS if event not in ("expire-all", "zookeeper-down")
+               and not (IS_KRAFT and event.endswith("controller")) and not (IS_BARE and event.startswith("restart"))))
 
 
 class Broker(network.NamespacedBroker, Node):
@@ -39,6 +41,7 @@ class Controller(Node):
 
 class Kafka(StockKafka, network.NamespacedCluster):
     version, heap, java_options = VERSION, "256m", ("-Xverify:none",)
+    is_bare = IS_BARE
 
     def kafka_settings(self, _node):
         """Without Kafka's own rebalance, every preferred election is Stepdown's."""
@@ -59,7 +62,7 @@ class Kafka(StockKafka, network.NamespacedCluster):
         in_parallel(Node.format, self.brokers)
         for node in self.servers:
             node.configure_sidecar(SIDECAR_CONFIG)
-        if IS_BARE:
+        if self.is_bare:
             self.remove_hooks()
 
     def remove_hooks(self):
@@ -81,7 +84,7 @@ class Kafka(StockKafka, network.NamespacedCluster):
             self.ask("topics", "delete", topic)
         c.wait_for("the topics are deleted",
                    lambda: all(topic == SLOT_TOPIC for n in self.servers for topic, _ in metadata(n)), interval=0.3)
-        if IS_BARE:
+        if self.is_bare:
             return
         for node in self.servers:
             if node.pid("sidecar"):
@@ -102,7 +105,8 @@ class Kafka(StockKafka, network.NamespacedCluster):
             return link.metadata([])["brokers"]
 
 
-class KafkaRig:
+class KafkaRig(NamespacedRig):
+    cluster_class = Kafka
     patience_s = 75  # Kafka takes up to 45 seconds to remove a follower from the ISR
     has_handover = False
     cluster = None  # a process keeps it for its next run of the same size, because JVMs start slowly
@@ -121,11 +125,11 @@ class KafkaRig:
     def __init__(self, directory, build, shared, job):
         self.dir, self.build, self.parent, self.job = directory, build, shared, job
 
-    def up(self, brokers):
+    def up(self, brokers, _controller_id):
         kept, KafkaRig.cluster = KafkaRig.cluster, None
         if kept and len(kept.servers) != brokers:
             kept = kept.destroy()
-        cluster = kept or Kafka(tempfile.mkdtemp(dir=self.parent), self.build)
+        cluster = kept or self.cluster_class(tempfile.mkdtemp(dir=self.parent), self.build)
         with contextlib.ExitStack() as on_failure:
             on_failure.callback(cluster.destroy)
             if not kept:
@@ -133,8 +137,8 @@ class KafkaRig:
                 cluster.create(brokers)
             cluster.reset()
             on_failure.pop_all()
-        KafkaRig.cluster = cluster
-        return cluster.servers
+        KafkaRig.cluster, self.brokers = cluster, cluster.servers
+        return self.brokers
 
     def close(self):
         for log in self.cluster.dir.glob("b*/*.log") if self.cluster else ():
@@ -155,14 +159,8 @@ class KafkaRig:
             return all(p["leader"] in running and len(running.keys() & p["isr"]) >= 2 for p in slots)
         return False
 
-    def slow_links(self, bytes_per_second):
-        return network.slowing(self.cluster.servers, bytes_per_second)
-
-    def unreachable(self, broker):
-        return network.unreachable(broker)
-
-    def block_link(self, follower, leader):
-        return network.blocking([(follower, leader)])
+    def drain_history(self):
+        return [] if IS_BARE else json.loads(self.cluster.ask("drains", "--json").stdout)["drains"]
 
     def wait_listing(self, what, brokers, condition):
         def agreed():
@@ -181,7 +179,3 @@ class KafkaRig:
         with network.dropping([(b, network.ZOOKEEPER) for b in brokers]):
             yield
         self.wait_listing("the brokers are back", brokers, lambda b, is_listed: is_listed or not b.running())
-
-    def expiries(self):
-        """Unplanned ones are not detected, so an overloaded machine can fail a run."""
-        return ()
