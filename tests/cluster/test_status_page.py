@@ -65,7 +65,8 @@ class StatusPage(PageChecks, DrainCase):
     def test_the_history_marks_a_drained_stop_that_was_unprotected(self):
         self.cluster.create_topic("no-spare", 1, 3, min_insync_replicas=3)
         self.addCleanup(self.cluster.client, "topics", "delete", "no-spare", "--bootstrap", self.cluster.bootstrap)
-        self.restart(self.follower())
+        self.follower().stop()
+        self.start_stopped()
         self.open(self.cluster.controller())
         self.wait_text("#drains .bad", "drained, unprotected (too few replicas)")
 

@@ -19,7 +19,8 @@ class Accounts(SuccessorCase):
         self.addCleanup(self.start_stopped)
         end_process()
         return c.wait_for("the history has the stop", lambda: [
-            d for d in (self.cluster.get("/v1/drains") or {}).get("drains", []) if d["epoch"] == epoch and d["verdict"]])[0]
+            d for d in (self.cluster.get("/v1/drains") or {}).get("drains", [])
+            if d["epoch"] == epoch and d["verdict"]])[0]
 
     def test_a_healthy_sigterm_is_protected(self):
         self.place(self.topic, [[LEADER, SUCCESSOR, BYSTANDER]], min_isr=2)

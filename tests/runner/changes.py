@@ -58,9 +58,9 @@ COVERAGE = {
         unit("zk/session-file fuzz/ticket") + cluster("crash") + jobs("systemd", "crash"),
     "broker/*roster*": cluster("placement"),
     "broker/*shutdown_copy* broker/replica/last_records*": cluster("records_at_risk"),
-    "broker/stop/outcome* broker/stop/proof* broker/server/handover* sidecar/core/drain_evidence*":
+    "broker/stop/outcome* broker/server/handover* sidecar/core/drain_evidence*":
         cluster("stop_outcome records_at_risk"),
-    "broker/controller/model/standing* broker/controller/model/conditions* sidecar/core/proof*":
+    "broker/controller/model/standing* broker/controller/model/conditions* broker/stop/proof*":
         cluster("needed_replica records_at_risk"),
     "broker/zk/zk_barrier.c broker/mirror/* broker/config/layered* broker/*topic_settings.c":
         cluster("paused_zookeeper unknown_settings"),

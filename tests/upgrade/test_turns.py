@@ -76,3 +76,7 @@ class ControllerOfFifthRelease(ReleasedController):
 
 class ControllerOfSixthRelease(ReleasedController):
     commit = release.SIXTH
+
+
+class ControllerOfSeventhRelease(ReleasedController):
+    commit = release.SEVENTH
