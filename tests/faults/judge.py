@@ -168,9 +168,12 @@ def has_led(h: History, broker: int | None, partition: Partition, began: float, 
 
 def cause_of_loss(h: History, write: Write) -> Span | None:
     """The failure or the stop that answers for a lost acks=1 record."""
-    copied = min((t for t in h.checkpoints if t > write.sent), default=math.inf)
+    # Once a later record is committed, this one is safe or already lost, whatever happens next.
+    commits = [w.answered for w in h.acknowledged
+               if w.acks == ALL and w.partition == write.partition and w.sent > write.answered]
+    copied = min((t for t in h.checkpoints + commits if t > write.sent), default=math.inf)
     failures = [f for f in h.failures if write.sent <= f.ended and f.began < copied]
-    stops = [s for s in h.stops if write.sent <= s.exited and s.began < copied]
+    stops = [s for s in h.stops if write.sent <= s.exited and min(s.began, s.drain_began) < copied]
     own_stop = next((s for s in stops if s.broker == write.broker), None)
     covered_from = min(own_stop.began, own_stop.drain_began) if own_stop else math.inf
     # A stop must report its broker's failure during the drain, but cannot know what an earlier one cost.

@@ -74,6 +74,11 @@ class Records(Case):
         self.expect("committed-loss", acknowledged=[write(5, number=1)], failures=[Span(1, 7, 9)],
                     stops=[stop(unprotected())])
 
+    def test_nothing_after_the_next_commit_excuses_a_loss(self):
+        lost, later = Write(P, 1, 1, 1, 2, 3), {"stops": [stop(unprotected())], "failures": [Span(1, 7, 9)]}
+        self.expect("unexplained-loss", acknowledged=[lost, Write(P, 0, 2, ALL, 4, 5)], **later)
+        self.expect(acknowledged=[lost, Write(P, 0, 2, ALL, 4, 8)], **later)
+
     def test_a_broken_link_excuses_no_loss(self):
         self.expect("unexplained-loss", stops=[], slowdowns=[Span(None, 1)], bad_links=[BadLink(2, 1, leader=1)])
 
