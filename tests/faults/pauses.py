@@ -39,6 +39,7 @@ PAUSE = {
 OPERATIONS = ("stop_by_hook", "stop_by_sigterm", "restart_and_return", "drain_then_undo", "elect_preferred", "demote",
               "reassign", "shut_down")
 PAUSES = dict.fromkeys(OPERATIONS, (1, PAUSE))
+FENCES_S = 6  # with a stall of the machine, such a pause can reach broker.health.timeout.ms
 JUDGES = (AttributedAcks, Settings)
 
 
@@ -102,6 +103,8 @@ class Pause:
     begins: str
     leader: c.Broker  # the operation takes leadership from this broker
     successor: c.Broker
+    victims: list[c.Broker]  # whose disk or session the pause affects
+    is_of_controller: bool
 
 
 class Pauses(Faults):
@@ -109,21 +112,24 @@ class Pauses(Faults):
         super().__init__(loaded, seed, note)
         self.acks, self.settings = loaded.workloads
         self.controller = self.cluster.controller()
+        self.may_fail: set[int] = set()  # the brokers that this step has paused for long enough
 
     def run_step(self, name: str, parameters: dict[str, Any]) -> None:
         self.acks.history.checkpoints.append(time.monotonic())
         self.loaded.expect_identical_replicas()  # so that this step cannot lose a record of the previous one
         offsets = {broker: len(broker.log) for broker in self.cluster.brokers}
+        self.may_fail.clear()
         try:
             getattr(self, f"paused_{name}")(self.choose_pause(name, **parameters))
             self.loaded.expect_healthy()
         finally:
-            for fenced in {i for broker, offset in offsets.items() for i in self.fenced(broker, broker.log[offset:])}:
+            logged = {i for broker, offset in offsets.items() for i in self.fenced(broker, broker.log[offset:])}
+            for fenced in self.may_fail & logged:
                 self.note(f"broker {fenced} was fenced")
                 self.acks.history.failures.append(Span(fenced, self.acks.history.checkpoints[-1], time.monotonic()))
 
     def fenced(self, broker: c.Broker, log: str) -> Iterator[int]:
-        """A long pause is a failure: the broker loses its session, or the controller sees it step down."""
+        """A log can only withdraw an excuse: a broker that has outlasted its pause has not failed."""
         for line in log.split("\n")[:-1]:
             if '"event":"zk-session-over"' in line:
                 yield broker.id
@@ -147,7 +153,10 @@ class Pauses(Faults):
             "controller": self.controller_paused(),
             "sidecar": paused(stopping.pid("sidecar")),
         }
-        return Pause(parts[part], seconds, begins, leader, successor)
+        same_server = [b for b in cluster.brokers if cluster.server_of(b) is cluster.server_of(slow)]
+        victims = {"zookeeper-follower": same_server, "zookeeper-leader": cluster.brokers,
+                   "zookeeper-link": [slow], "disk": [slow]}
+        return Pause(parts[part], seconds, begins, leader, successor, victims.get(part, []), part == "controller")
 
     @contextlib.contextmanager
     def controller_paused(self) -> Iterator[None]:
@@ -166,6 +175,8 @@ class Pauses(Faults):
             action(*arguments)
 
         self.controller = self.cluster.controller()
+        if pause.seconds >= FENCES_S:
+            self.may_fail = {self.controller.id} if pause.is_of_controller else {b.id for b in pause.victims}
         with ThreadPoolExecutor(4) as pool:
             # A transfer takes milliseconds. If the pause is first, the first new topic precedes the transfer too.
             tasks = [pool.submit(after, 0.2 if pause.begins == "before" else 0, operation)]
@@ -185,7 +196,9 @@ class Pauses(Faults):
     def hook(self, broker: c.Broker, *flags: str, verdict: str = "drained") -> dict[str, Any]:
         result, record = self.loaded.run_drain(broker, *flags)
         if record.get("unprotected") is not None:
-            self.note(f"the stop of broker {broker.id} is unprotected: {record['unprotected']}")
+            self.note(text := f"the stop of broker {broker.id} is unprotected: {record['unprotected']}")
+            # A shutdown waits only for seconds. Any other stop can outlast a pause that does not fence its broker.
+            require(verdict == "cluster-stop" or broker.id in self.may_fail, text)
         else:
             require(record.get("verdict") == verdict and result.returncode == 0,
                     f"the drain of broker {broker.id} returned {record.get('verdict')} with status "
