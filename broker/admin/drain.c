@@ -102,6 +102,8 @@ static void set_affected_topics(json_t *o, const struct drain_status *s)
 static json_t *add_ruling(json_t *o, const struct drain_status *s)
 {
         (void)json_object_set_new(o, "queue", queue_to_json(&s->queue));
+        if (s->behind && s->ruling.cause == CAUSE_SPARE_BEHIND && s->ruling.decision == RULING_WAIT)
+                (void)json_object_set_new(o, "cause", stop_check_behind_text(s->behind));
         return ruling_add_json(o, s->ruling);
 }
 
@@ -175,7 +177,7 @@ static void reply_unsafe(struct http_request *r, const struct drain_status *s)
         (void)snprintf(message, sizeof(message),
                        "stopping broker %d now takes %d partitions offline or below min.insync.replicas; "
                        "retry when more replicas are in sync",
-                       (int)s->broker_id, s->risks ? (int)(s->risks->gate + s->risks->unconfirmed) : 0);
+                       (int)s->broker_id, s->risks ? (int)(s->risks->gate + s->risks->unconfirmed + s->risks->spare_behind) : 0);
         if (s->ruling.cause == CAUSE_ZOOKEEPER_QUORUM || s->ruling.cause == CAUSE_HOST_UNKNOWN)
                 (void)snprintf(message, sizeof(message), "stopping the host of broker %d is not safe yet",
                                (int)s->broker_id);

@@ -62,16 +62,22 @@ static json_t *unhealthy_json(const struct broker_check *c)
         return list;
 }
 
-static json_t *unknown_settings_json(const struct broker_check *c)
+static void add_condition(json_t *check, const struct broker_check *c, enum stop_cause cause, json_t *message)
 {
-        const char *cause = stop_cause_name(CAUSE_SETTINGS_UNKNOWN);
+        const char *name = stop_cause_name(cause);
 
-        return json_pack("[{s:s, s:s, s:s, s:o}]", "name", cause, "cause", cause, "goes_away",
-                         stop_wait_name(c->facts.cure[CAUSE_SETTINGS_UNKNOWN]), "message",
-                         json_sprintf("min.insync.replicas is unknown for %d partitions: the log of broker "
-                                      "%d names the settings to repair in ZooKeeper, before stepdown configs "
-                                      "alter reloads them",
-                                      (int)c->sum.settings_unknown, (int)c->controller_id));
+        if (!json_object_get(check, "conditions"))
+                (void)json_object_set_new(check, "conditions", json_array());
+        (void)json_array_append_new(json_object_get(check, "conditions"),
+                                    json_pack("{s:s, s:s, s:s, s:o}", "name", name, "cause", name, "goes_away",
+                                              stop_wait_name(c->facts.cure[cause]), "message", message));
+}
+
+static json_t *unknown_settings_text(const struct broker_check *c)
+{
+        return json_sprintf("min.insync.replicas is unknown for %d partitions: the log of broker %d names the "
+                            "settings to repair in ZooKeeper, before stepdown configs alter reloads them",
+                            (int)c->sum.settings_unknown, (int)c->controller_id);
 }
 
 static json_t *check_json(const struct broker_check *c, int64_t budget_ms)
@@ -97,7 +103,9 @@ static json_t *check_json(const struct broker_check *c, int64_t budget_ms)
         if (budget_ms > 0)
                 (void)json_object_set_new(o, "budget", budget_json(c, budget_ms));
         if (c->sum.settings_unknown > 0)
-                (void)json_object_set_new(o, "conditions", unknown_settings_json(c));
+                add_condition(o, c, CAUSE_SETTINGS_UNKNOWN, unknown_settings_text(c));
+        if (c->sum.spare_behind > 0)
+                add_condition(o, c, CAUSE_SPARE_BEHIND, stop_check_behind_text(&c->sum.behind));
         (void)json_object_set_new(o, "forced", json_boolean(c->forced));
         (void)json_object_set_new(o, "controller", json_integer(c->controller_id));
         (void)json_object_set_new(o, "controller_epoch", json_integer(c->controller_epoch));

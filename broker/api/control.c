@@ -6,6 +6,7 @@
 
 #include <errno.h>
 
+#include "replica/follower_report.h"
 #include "replica/replica_manager.h"
 #include "wire/leader_and_isr.h"
 #include "wire/stop_replica.h"
@@ -325,11 +326,14 @@ void api_handle_stop_replica(struct api_request *r)
 
 void api_handle_update_metadata(struct api_request *r)
 {
+        const struct update_metadata_request *req = r->body;
         struct update_metadata_response *res = api_response_new(r);
         int e = -ENOMEM;
 
         if (res)
                 e = replica_manager_update_metadata(r->api->env.replicas, r->body, r->header.api_version,
                                                     res);
+        if (e == 0 && res->error_code == KAFKA_NONE && req->roll_call > 0)
+                e = follower_report_make(r->api->env.replicas, req->roll_call, &r->arena, &res->followers);
         reply_control(r, e, res);
 }

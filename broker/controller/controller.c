@@ -9,6 +9,7 @@
 #include "controller/engine/controller_internal.h"
 #include "controller/engine/recovery.h"
 #include "controller/engine/roll_call.h"
+#include "controller/drain/drain_evidence.h"
 #include "controller/drain/drain_history.h"
 #include "controller/drain/leader_return.h"
 #include "controller/topics/topic_admin.h"
@@ -110,6 +111,8 @@ static int on_tick(struct loop *l, void *userdata)
         shutdown_copy_tick(c);
         recovery_tick(c);
         health_tick(c);
+        roll_call_tick(c);
+        drain_evidence_tick(c);
         leader_return_tick(c);
         ctl_progress(c);
         return 0;
@@ -371,7 +374,7 @@ int controller_new(const struct controller_options *o, const struct controller_o
         list_init(&c->brokers.waiting);
         list_init(&c->brokers.waiting_next);
         list_init(&c->watched);
-        list_init(&c->roll_calls);
+        list_init(&c->roll_calls.open);
         r = slot_init(c);
         if (r < 0)
                 return r;

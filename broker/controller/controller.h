@@ -192,6 +192,7 @@ struct drain_status {
         const struct stop_check
                 *risks; /* D4: what stopping the broker means now; answers to a request only */
         bool unsafe;    /* D4: nothing has begun; `risks` says which partitions are worth waiting for */
+        const struct stop_check_item *behind; /* a partition whose spare is behind; or NULL */
         struct unhealthy_broker worst_other; /* the least healthy other broker; health NULL: none is unfit */
         int32_t leaving;                     /* another broker that counts as gone for this stop; -1: none */
         bool ended;           /* with `stale`: a drain with this id is over, however its broker stands */

@@ -5,6 +5,7 @@ controller_lib = static_library('controller', files(
         'drain/drain.c',
         'drain/drain_answer.c',
         'drain/drain_api.c',
+        'drain/drain_evidence.c',
         'drain/drain_history.c',
         'drain/drain_life.c',
         'drain/drain_start.c',

@@ -49,6 +49,7 @@ struct fetch_op {
         int64_t replica_epoch, min_bytes;
         size_t max_bytes;
         int32_t max_wait_ms;
+        uint32_t prompts; /* the manager's follower_prompts when it arrived */
         bool read_committed;
         bool has_rack;    /* a consumer that names one, and so is prepared to read from followers */
         bool keeps_epoch; /* see struct partition_fetch */

@@ -54,6 +54,7 @@ struct fetch_session {
 
         struct map *parts, *topics; /* who is busy: struct session_part, struct session_topic */
         int64_t swept_ms;           /* likewise: the last sweep of all parts */
+        uint32_t swept_prompts;     /* likewise: `prompts` of that request */
 
         pthread_mutex_t lock; /* all of these */
         struct list places[N_PART_PLACES];

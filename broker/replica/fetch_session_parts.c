@@ -250,13 +250,16 @@ static void sweep(struct fetch_op *op, int64_t now_ms)
 {
         struct fetch_session *s = op->session;
         int64_t interval_ms = op->m->options.confirmation_ms / 8;
+        bool is_due = interval_ms > 0 && now_ms - s->swept_ms >= interval_ms;
+        bool is_prompted = s->follower && s->swept_prompts != op->prompts;
         size_t cursor = 0;
         void *value;
 
-        if (interval_ms == 0 || now_ms - s->swept_ms < interval_ms ||
+        if (!(is_due || is_prompted) ||
             (!s->follower && fetch_lease_valid(op->m)))
                 return;
         s->swept_ms = now_ms;
+        s->swept_prompts = op->prompts;
         while (map_next(s->parts, &cursor, NULL, NULL, &value)) {
                 struct session_part *sp = value;
 

@@ -104,8 +104,10 @@ void leader_on_confirmation(struct leader *l, int32_t follower_id, int64_t now_m
 {
         struct leader_replica *r = find(l, follower_id);
 
-        if (r)
-                r->confirmed_ms = MAX(r->confirmed_ms, now_ms);
+        if (!r)
+                return;
+        r->confirmed_ms = MAX(r->confirmed_ms, now_ms);
+        r->sighting.owes_fetch = false;
 }
 
 bool leader_is_confirmed(const struct leader *l, int64_t now_ms)
@@ -205,6 +207,7 @@ static void start_replica(struct leader_replica *r, const struct leader_start *s
                 r->leo = before->leo;
                 r->log_start = before->log_start;
                 r->broker_epoch = before->broker_epoch;
+                r->sighting = before->sighting;
         }
         /* A member gets one full lag period to show itself; others must first catch up (KAFKA-7128). */
         r->last_caught_up_ms = r->in_isr ? s->now_ms : INT64_MIN / 2;
@@ -365,6 +368,7 @@ static void update_progress(const struct leader *l, struct leader_replica *r, co
         r->draining = f->draining;
         r->last_fetch_leader_leo = l->leo;
         r->last_fetch_ms = r->confirmed_ms = f->now_ms;
+        r->sighting.owes_fetch = false;
         r->broker_epoch = f->broker_epoch; /* with the offset, from the same request (KAFKA-15221) */
 }
 

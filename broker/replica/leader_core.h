@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "base/util.h"
+#include "replica/sighting_core.h"
 
 enum isr_state { ISR_STEADY, ISR_PROPOSED, ISR_AWAITS_CONTROLLER, N_ISR_STATES };
 
@@ -32,6 +33,7 @@ struct leader_replica { /* the leader itself has one, too */
         int64_t broker_epoch;   /* from its latest fetch, -1 unknown (KIP-903) */
         int64_t proposed_epoch; /* what that was when the proposal in flight was made */
         int64_t propose_at_ms;  /* refused by the controller, and not proposed again before */
+        struct sighting sighting;
 };
 
 struct leader {

@@ -112,6 +112,8 @@ bool fetch_op_gives_way(struct fetch_op *op)
 {
         if (op->session && fetch_session_more(op))
                 return true;
+        if (op->replica_id >= 0 && op->prompts != atomic_load(&op->m->follower_prompts))
+                return true;
         return op->call.is_hurried && op->call.is_hurried(op->call.userdata);
 }
 
@@ -351,6 +353,7 @@ static int op_new(struct replica_manager *m, const struct fetch_request *req, co
         op->replica_epoch = call->version >= 15 ? req->replica_state.replica_epoch : -1;
         op->read_committed = op->replica_id < 0 && req->isolation_level == READ_COMMITTED;
         op->max_wait_ms = req->max_wait_ms;
+        op->prompts = atomic_load(&m->follower_prompts);
         op->max_bytes = (size_t)MAX(MIN(req->max_bytes, m->options.fetch_max_bytes), 0);
         op->min_bytes = MIN((int64_t)req->min_bytes, (int64_t)op->max_bytes); /* more cannot come */
         op->has_rack = op->replica_id == -1 && req->rack_id.len > 0;
@@ -430,7 +433,9 @@ int fetch_op_list_keys(struct fetch_op *op)
                 if (op->parts[i]->p)
                         op->waits[op->n_waits++].key = &op->parts[i]->p->fetch_key;
         }
-        if (op->replica_id < 0 && op->call.is_hurried)
+        if (op->replica_id >= 0)
+                op->waits[op->n_waits++].key = &op->m->followers_key;
+        else if (op->call.is_hurried)
                 op->waits[op->n_waits++].key = connection_key(op->m, op->call.connection);
         return 0;
 }

@@ -57,6 +57,9 @@ struct replica_manager {
         struct purgatory *produce, *fetch, *deletions;
         struct purgatory_key
                 connection_keys[128]; /* consumer fetches also wait under that of their connection */
+        /* A follower's fetch also waits under this key, and ends when the count changes. */
+        struct purgatory_key followers_key;
+        _Atomic uint32_t follower_prompts;
         struct fetcher_threads *fetchers;
         struct fetch_sessions *sessions;
         struct slog_gate timeouts, appends_failed;

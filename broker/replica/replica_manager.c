@@ -449,6 +449,7 @@ int replica_manager_new(const struct replica_options *o, const struct replica_op
         (void)pthread_mutex_init(&m->flush_lock, NULL);
         for (size_t i = 0; i < ARRAY_SIZE(m->connection_keys); i++)
                 (void)!purgatory_key_init(&m->connection_keys[i]);
+        (void)!purgatory_key_init(&m->followers_key);
         throttle_init(&m->throttles[THROTTLE_LEADER], THROTTLE_LEADER);
         throttle_init(&m->throttles[THROTTLE_FOLLOWER], THROTTLE_FOLLOWER);
         replica_isr_register_metrics();
@@ -635,6 +636,7 @@ struct replica_manager *replica_manager_free(struct replica_manager *m)
         free_values(m->topic_configs, false);
         for (size_t i = 0; i < ARRAY_SIZE(m->connection_keys); i++)
                 purgatory_key_done(&m->connection_keys[i]);
+        purgatory_key_done(&m->followers_key);
         throttle_done(&m->throttles[THROTTLE_LEADER]);
         throttle_done(&m->throttles[THROTTLE_FOLLOWER]);
         pthread_mutex_destroy(&m->isr_lock);

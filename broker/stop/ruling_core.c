@@ -136,6 +136,12 @@ struct ruling stop_ruling(const struct stop_facts *facts, struct stop_policy pol
                         ruling.cause = cause;
                 }
         }
+        /* Only another broker can end that outage, so the stop does not wait. But the outage may now outlast
+         * that broker's return. */
+        if (facts->prolongs_outage) {
+                ruling.gap = MAX(ruling.gap, (enum stop_gap)GAP_UNSAFE);
+                ruling.cause = greatest == IGNORED ? CAUSE_OUTAGE : ruling.cause;
+        }
         ruling.decision = decisions[greatest];
         assert(ruling.decision == RULING_GO || ruling.cause != CAUSE_NONE);
         return ruling;

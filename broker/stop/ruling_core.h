@@ -10,6 +10,7 @@
 
 struct stop_facts {
         enum stop_wait cure[N_STOP_CAUSES]; /* what ends each cause; STOP_WAIT_NOTHING: it does not hold */
+        bool prolongs_outage; /* partitions that are unwritable already may need this broker to recover */
 };
 
 enum single_replica_policy { SINGLE_IGNORE, SINGLE_WAIT, SINGLE_REFUSE };

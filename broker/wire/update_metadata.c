@@ -60,9 +60,24 @@ static const struct wire_field update_metadata_request_fields[] = {
         ARRAY_OF(update_metadata_request, live_brokers, update_metadata_request_live_broker, 0, LAST),
         FIELD(update_metadata_request, cluster_stops, BOOL, 6, LAST, TAG(7310), IGNORABLE),
         FIELD(update_metadata_request, backlog, INT8, 6, LAST, TAG(7311), IGNORABLE),
+        FIELD(update_metadata_request, roll_call, INT64, 6, LAST, TAG(7312), IGNORABLE),
 };
 const struct wire_message update_metadata_request_wire =
         MESSAGE(update_metadata_request, "UpdateMetadataRequest", 6, 0, 8, 6);
+
+static const struct wire_field lagging_follower_fields[] = {
+        FIELD(lagging_follower, topic_id, UUID, 6, LAST),
+        FIELD(lagging_follower, partition, INT32, 6, LAST),
+        FIELD(lagging_follower, follower, INT32, 6, LAST),
+};
+const struct wire_struct lagging_follower_wire = STRUCT_TABLE(lagging_follower);
+
+static const struct wire_field follower_report_fields[] = {
+        FIELD(follower_report, limit_ms, INT32, 6, LAST),
+        FIELD(follower_report, complete, INT64, 6, LAST),
+        ARRAY_OF(follower_report, behind, lagging_follower, 6, LAST),
+};
+const struct wire_struct follower_report_wire = STRUCT_TABLE(follower_report);
 
 static const struct wire_field update_metadata_response_fields[] = {
         FIELD(update_metadata_response, error_code, INT16, 0, LAST),
@@ -70,6 +85,7 @@ static const struct wire_field update_metadata_response_fields[] = {
         FIELD(update_metadata_response, uncopied_records, INT64, 6, LAST, TAG(7301), DEFAULT(-1), IGNORABLE),
         FIELD(update_metadata_response, settings_unknown, BOOL, 6, LAST, TAG(7302), IGNORABLE),
         FIELD(update_metadata_response, followers_stuck, BOOL, 6, LAST, TAG(7303), IGNORABLE),
+        STRUCT(update_metadata_response, followers, follower_report, 6, LAST, TAG(7304), IGNORABLE),
 };
 const struct wire_message update_metadata_response_wire =
         MESSAGE(update_metadata_response, "UpdateMetadataResponse", 6, 0, 8, 6);

@@ -57,6 +57,7 @@ struct update_metadata_request {
         WIRE_ARRAY(struct update_metadata_request_live_broker) live_brokers;
         bool cluster_stops; /* Stepdown's tagged field, v6+ */
         int8_t backlog;     /* Stepdown's tagged field, v6+: enum metadata_backlog */
+        int64_t roll_call;  /* likewise: its number, if the response is to have a follower report; or 0 */
 };
 
 extern const struct wire_struct update_metadata_request_partition_state_wire;
@@ -65,12 +66,27 @@ extern const struct wire_struct update_metadata_request_endpoint_wire;
 extern const struct wire_struct update_metadata_request_live_broker_wire;
 extern const struct wire_message update_metadata_request_wire;
 
+struct lagging_follower {
+        struct uuid topic_id;
+        int32_t partition, follower;
+};
+
+/* What a leader has seen of the members of its ISRs. */
+struct follower_report {
+        int32_t limit_ms; /* see copying_limit_ms(); 0: there is no report */
+        int64_t complete; /* the last roll call that all have passed, except for those that are listed */
+        WIRE_ARRAY(struct lagging_follower) behind;
+};
+
 struct update_metadata_response {
         int16_t error_code;
         bool coordinators_loading; /* Stepdown's tagged field, v6+ */
         int64_t uncopied_records;  /* likewise, in response to cluster_stops; default -1: not counted */
         bool settings_unknown;     /* likewise: a replica here does not know its min.insync.replicas */
         bool followers_stuck;      /* likewise: see replica_followers_are_stuck() */
+        struct follower_report followers; /* likewise, in response to roll_call */
 };
 
+extern const struct wire_struct lagging_follower_wire;
+extern const struct wire_struct follower_report_wire;
 extern const struct wire_message update_metadata_response_wire;

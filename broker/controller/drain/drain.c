@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "controller/drain/drains.h"
+#include "controller/drain/drain_evidence.h"
 #include "controller/drain/drain_history.h"
 #include "controller/drain/drain_internal.h"
 #include "wire/error.h"
@@ -94,12 +95,21 @@ void drain_schedule(struct controller *c)
 
 /* --- one step --- */
 
+bool drain_isr_suffices(const struct ctx_partition *p)
+{
+        for (const struct ctx_slot *s = p->slots; s < p->slots + p->n_slots; s++)
+                if (s->behind || s->has_waited || s->broker->voice == VOICE_SILENT ||
+                    health_is_sick(s->broker->health.state))
+                        return false;
+        return p->n_isr >= p->topic->min_isr;
+}
+
 bool drain_quiet(const struct controller *c, const struct ctx_broker *b, size_t i)
 {
         const struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
 
         return p->leader != b->id && p->slots[b->hosted[i].slot].stopped && !ctx_in_isr(p, b->id) &&
-               !p->in_flight && !p->slots[b->hosted[i].slot].stopping && p->n_isr >= p->topic->min_isr;
+               !p->in_flight && !p->slots[b->hosted[i].slot].stopping && drain_isr_suffices(p);
 }
 
 void drain_view(const struct controller *c, const struct ctx_broker *b, size_t i, bool zk_available,
@@ -380,7 +390,7 @@ static void drain_step(struct controller *c, struct drain *d)
         if (d->state != DRAIN_DRAINED || st.totals.leaders > 0 || st.totals.in_isr > 0 ||
             st.totals.needed > 0)
                 set_state(c, d, drain_state_of(&st.totals), &st);
-        drain_answer_shutdowns(c, d, d->state != DRAIN_DRAINING);
+        drain_answer_shutdowns(c, d, drain_evidence_permits_exit(c, d));
 }
 
 /* --- what happens meanwhile --- */

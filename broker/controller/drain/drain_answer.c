@@ -59,7 +59,7 @@ static struct ruling rule_and_record(struct controller *c, const struct ctx_brok
         /* This broker may be the leader or the follower of records that are still being copied. */
         if (b->stopping && shutdown_holds_stops(&c->shutdown))
                 return (struct ruling){RULING_WAIT, CAUSE_SHUTDOWN_SPREADS, GAP_NONE};
-        if (isr_needed > 0 && !stays_needed && facts.cure[CAUSE_REPLICAS] == STOP_WAIT_NOTHING)
+        if (isr_needed > 0 && !stays_needed && sum->spare_behind == 0 && facts.cure[CAUSE_REPLICAS] == STOP_WAIT_NOTHING)
                 facts.cure[CAUSE_REPLICAS] = STOP_WAIT_CATCH_UP;
         ruling = stop_ruling(&facts, (struct stop_policy){.forced = b->drain && b->drain->overruled});
         if (!b->drain)
@@ -99,6 +99,8 @@ void drain_answer(struct controller *c, struct drain_call *q, int16_t error, boo
             stop_check_broker(c, b, &q->host, q->ask == ASK_START ? RISKS_LISTED : 0, &a, &risks) == 0) {
                 status.risks = q->ask == ASK_START ? &risks : NULL;
                 status.ruling = rule_and_record(c, b, &q->host, &risks, status.isr_needed);
+                status.behind = risks.spare_behind > 0 ? &risks.behind : NULL;
+                stop_check_note_waits(c, b->id, &risks);
                 status.queue = slot_report_queue(c, c->drains->slot.cur, b->id);
         }
         /* Polls skip this pass over all partitions while the controller is busy moving them. */
@@ -135,7 +137,7 @@ static void answer_shutdown(struct controller *c, const struct ctx_broker *b, st
         }
         if (stop_check_broker(c, b, &q->host, 0, NULL, &sum) == 0) {
                 /* The stop also prolongs an outage that its replica was about to end. */
-                res.isr_needed += sum.awaited;
+                res.isr_needed = MAX(res.isr_needed, MAX(sum.awaited, sum.prolongs));
                 res.gap = rule_and_record(c, b, &q->host, &sum, res.isr_needed).gap;
                 res.gap = b->drain->host_gap ?: res.gap;
         }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "controller/drain/drain_call.h"
+#include "controller/drain/drain_evidence.h"
 #include "wire/error.h"
 
 /* --- undo --- */
@@ -96,6 +97,9 @@ void drain_serve(struct controller *c, struct drain_call *q)
                 drain_answer(c, q, KAFKA_NONE, true); /* D2: it was an earlier life that wanted this */
                 return;
         }
+        if (drain_evidence_defers(c, b, q))
+                return;
+        b->undos += q->ask == ASK_UNDO;
         if (q->ask == ASK_GET)
                 get(c, b, q);
         else if (q->ask == ASK_UNDO)

@@ -23,6 +23,9 @@ struct drain_call {
         /* a ControlledShutdown that waits: for the slot, or for the pass to end */
         struct list node;
         int64_t until_ms;
+        /* waiting for a roll call */
+        bool had_roll_call, led_at_roll_call;
+        uint32_t undos; /* of the broker, when it began */
         /* asking for the slot */
         struct slot_op slot;
         int64_t asked_epoch;

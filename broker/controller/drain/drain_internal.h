@@ -17,6 +17,7 @@ struct drain {
         int64_t stop_since_ms;    /* loop's clock: the oldest StopReplica without any answer since; 0: none */
         int64_t telling_since_ms; /* nothing moves any more, but not all brokers have been told; 0: not so */
         enum stop_gap host_gap;   /* of the last ruling on its whole host */
+        int64_t roll_call;        /* for which `shutdowns` wait; 0: none has begun */
         bool stop_gave_up;
         bool overruled;     /* an operator has forced it */
         bool leaders_move;  /* followers wait: the last step found leaderships that can move */
@@ -26,6 +27,8 @@ struct drain {
         struct list shutdowns; /* ControlledShutdown requests that wait for the pass to end */
 };
 
+/* Whether the ISR of @p is large enough, and nothing speaks against any replica. */
+bool drain_isr_suffices(const struct ctx_partition *p);
 /* Nothing to do and nothing to tell: the quick way past most partitions of a broker. */
 bool drain_quiet(const struct controller *c, const struct ctx_broker *b, size_t i);
 /* The partition behind hosted[@i] of @b as drain_core.c wants it; @replicas must outlive @ret. */

@@ -6,8 +6,10 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "controller/drain/drain_call.h"
+#include "controller/drain/drain_evidence.h"
 #include "controller/drain/drain_history.h"
 #include "controller/drain/leader_return.h"
+#include "controller/engine/roll_call.h"
 
 void drain_set_texts(struct drain *d, const struct drain_call *q)
 {
@@ -45,6 +47,8 @@ static int drain_make(struct controller *c, struct ctx_broker *b, const struct s
         b->drain = d;
         atomic_fetch_add(&c->n_drains, 1);
         drain_history_begin(c, d);
+        /* Each transfer then waits until its successor has fetched. The verdict has a roll call of its own. */
+        (void)!roll_call(c, NULL, NULL, NULL);
         voice_ask_all(c, b);
         sender_announce_brokers(c); /* so that consumers stop reading from its followers */
         return 0;
@@ -101,6 +105,7 @@ void drain_resume_all(struct controller *c)
         shutdown_copy_update(c); /* the first UpdateMetadata must not call a shutdown off */
         map_for_each (struct ctx_broker, b, c->ctx.brokers)
                 drain_resume(c, b);
+        drain_evidence_resume(c);
 }
 
 /* Forget the drain. Partitions are looked at again, because a draining broker is no candidate and this one

@@ -33,6 +33,10 @@ static int make_id(struct drain_call *q)
 
 static void wait_for_pass(struct controller *c, struct drain *d, struct drain_call *q)
 {
+        /* A drain that was complete has used none of the time for which an exit waits. */
+        if (d->state == DRAIN_DRAINED && !d->b->released)
+                d->asked_ms = loop_now_ms(c->loop);
+        d->roll_call = 0;
         d->b->mute = !q->follows;
         d->b->released = true;
         q->until_ms = loop_now_ms(c->loop) + SHUTDOWN_WAIT_MS;

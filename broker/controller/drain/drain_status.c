@@ -52,7 +52,7 @@ static void collect(struct controller *c, const struct ctx_broker *b, struct lis
                 struct drain_partition view;
                 struct drain_verdict v;
 
-                if (p->leader != b->id && !ctx_in_isr(p, b->id) && p->n_isr >= p->topic->min_isr)
+                if (p->leader != b->id && !ctx_in_isr(p, b->id) && drain_isr_suffices(p))
                         continue;
                 drain_view(c, b, i, ret->zookeeper_available, replicas, &view);
                 drain_partition_judge(&view, &v);

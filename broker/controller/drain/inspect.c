@@ -336,7 +336,7 @@ static void run(struct controller *c, struct ctl_call *call, bool active)
         else if (q->ask == ASK_INFO)
                 serve(c, q);
         /* A drain would find a peer that has just been killed, and wait. So must its check. */
-        else if (roll_call(c, q->broker_id, on_roll_called, on_roll_call_dropped, q) < 0)
+        else if (roll_call(c, on_roll_called, on_roll_call_dropped, q) < 0)
                 refuse(q, KAFKA_UNKNOWN_SERVER_ERROR);
 }
 

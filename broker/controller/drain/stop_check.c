@@ -14,7 +14,7 @@ static bool has_unknown_settings(const struct ctx_partition *p)
         return p->topic->settings_unknown;
 }
 
-static void add(const struct controller *c, const int32_t *group, int32_t n_group,
+static struct stop_verdict add(const struct controller *c, const int32_t *group, int32_t n_group,
                 const struct ctx_partition *p, struct stop_check *sum)
 {
         struct election_replica replicas[ZNODE_MAX_REPLICAS];
@@ -31,11 +31,30 @@ static void add(const struct controller *c, const int32_t *group, int32_t n_grou
                                        .n_replicas = p->n_slots};
 
         if (p->topic->deleting)
-                return;
+                return item.verdict;
         ctx_election_input(&c->ctx, p, p->topic->unclean, replicas, &view.state);
         stop_check_judge(&view, &item.verdict);
         stop_check_add(sum, &item);
         sum->settings_unknown += p->n_slots > 1 && has_unknown_settings(p);
+        return item.verdict;
+}
+
+void stop_check_note_waits(struct controller *c, int32_t broker_id, const struct stop_check *sum)
+{
+        struct ctx_broker *b = ctx_broker(&c->ctx, broker_id);
+
+        if (!b->has_waited && sum->gate + sum->unconfirmed + sum->spare_behind == 0)
+                return;
+        b->has_waited = false;
+        b->waited_ms = loop_now_ms(c->loop);
+        for (size_t i = 0; i < b->n_hosted; i++) {
+                struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
+                struct ctx_slot *s = &p->slots[b->hosted[i].slot];
+                const struct stop_verdict v = add(c, &b->id, 1, p, &(struct stop_check){0});
+
+                s->has_waited = stop_verdict_waits(&v) || (s->has_waited && v.prolongs);
+                b->has_waited |= s->has_waited;
+        }
 }
 
 static bool is_on_any(const struct ctx_partition *p, const int32_t *ids, int32_t n)

@@ -1,5 +1,5 @@
 /* What stopping a broker would mean (D4, D10), over the partitions in the controller's memory. Controller
- * thread; changes nothing. Internal to controller/. */
+ * thread; a check changes nothing. Internal to controller/. */
 #pragma once
 
 #include "controller/drain/drains.h"
@@ -13,6 +13,8 @@ int stop_check_broker(const struct controller *c, const struct ctx_broker *b, co
 /* The same for known brokers that stop together. */
 int stop_check_group(const struct controller *c, const int32_t *group, int32_t n_group, size_t max,
                      struct arena *a, struct stop_check *ret) must_check;
+/* A request to stop the known broker has had the check @sum. Updates `has_waited` of its replicas. */
+void stop_check_note_waits(struct controller *c, int32_t broker_id, const struct stop_check *sum);
 /* The topics that are unavailable or unwritable once @b has stopped, sorted by name; same lifetime as above.
  * NULL: out of memory. */
 const struct stopped_topic *stop_check_topics(const struct controller *c, const struct ctx_broker *b,

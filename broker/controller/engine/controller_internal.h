@@ -88,6 +88,12 @@ struct reported {
         int64_t revisited_ms;
 };
 
+struct roll_calls {
+        struct list open;
+        int64_t number, began_ms; /* of the latest */
+        bool is_due;
+};
+
 struct controller {
         struct controller_options o;
         struct controller_ops ops;
@@ -118,7 +124,7 @@ struct controller {
         int64_t elected_zk_ms; /* by ZooKeeper's clock */
         int64_t broker_epoch;
         bool watch_armed[N_CTL_WATCHES];
-        struct list roll_calls;
+        struct roll_calls roll_calls;
         struct list watched; /* armed watches of any term */
         struct loop_task resign_task;
         bool resign_posted;
@@ -346,6 +352,8 @@ void sender_kick_all(struct controller *c); /* new leaders' brokers first, drain
 bool sender_uncopied_records(const struct sender *s, int64_t *ret);
 /* Sends a small request that changes nothing, unless one is under way; accepts NULL. */
 void sender_ping(struct sender *s);
+/* Requests a follower report for the roll call @number, once the broker has received its present roles. */
+void sender_poll_followers(struct sender *s, int64_t number);
 bool sender_settings_unknown(const struct sender *s); /* on its broker; accepts NULL */
 bool sender_may_transfer(const struct sender *s);     /* false: the broker is known to ignore announcements */
 bool sender_coordinators_loading(const struct sender *s);

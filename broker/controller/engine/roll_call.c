@@ -2,39 +2,106 @@
 
 #include <errno.h>
 
-#define POLL_MS 2
+#include "stop/copying_core.h"
+#include "wire/update_metadata.h"
+
+#define POLL_MIN_MS INT64_C(2)
+#define POLL_MAX_MS INT64_C(50)
+#define REFRESH_MS  500
+/* A follower may have to reach an earlier mark first, and a leader may have to receive its roles. */
+#define LIMITS_PER_CALL 3
 
 /* Its pending delay owns it. */
 struct call {
-        struct list node; /* in roll_calls, until `done` or `drop` is called */
-        int32_t except;
-        int64_t began_ms;
+        struct list node; /* in roll_calls.open, until `done` or `drop` is called */
+        int64_t number, began_ms;
         void (*done)(struct controller *c, void *arg);
         ctl_drop_fn drop;
         void *arg;
 };
 
-static bool is_called(const struct call *call, const struct ctx_broker *b)
+/* --- reports --- */
+
+static void note_behind(struct controller *c, struct ctx_partition *p, struct ctx_slot *s)
 {
-        return b->id != call->except && b->alive && b->sender && b->voice != VOICE_SILENT;
+        s->behind = true;
+        roll_call_soon(c);
+        /* An isolated broker stays in an ISR only while it copies. */
+        if (ctx_slot_is_only_isolated(s) && ctx_in_isr(p, s->broker_id))
+                writer_mark(c, p, WRITER_URGENT);
 }
 
-/* A request that was sent later follows a response. */
-static bool awaits_response(const struct controller *c, const struct call *call)
-{
-        map_for_each (struct ctx_broker, b, c->ctx.brokers) {
-                int64_t since_ms = is_called(call, b) ? sender_waits_since_ms(b->sender) : 0;
+enum presumption { NONE_BEHIND, ISOLATED_BEHIND, ALL_BEHIND };
 
-                if (since_ms > 0 && since_ms <= call->began_ms)
-                        return true;
+/* Replaces all that is known of the followers of @leader. */
+static void presume(struct controller *c, const struct ctx_broker *leader, enum presumption what)
+{
+        for (size_t i = 0; i < leader->n_hosted; i++) {
+                struct ctx_partition *p = ctx_partition(&c->ctx, leader->hosted[i].partition);
+
+                for (struct ctx_slot *s = p->slots; p->leader == leader->id && s < p->slots + p->n_slots; s++) {
+                        s->behind = false;
+                        if (what == ALL_BEHIND || (what == ISOLATED_BEHIND && ctx_slot_is_only_isolated(s)))
+                                note_behind(c, p, s);
+                }
         }
-        return false;
+}
+
+void roll_call_on_report(struct controller *c, struct ctx_broker *leader, int64_t number,
+                         const struct follower_report *report)
+{
+        bool reports_followers = report->limit_ms > 0;
+        int64_t complete = reports_followers ? MIN(report->complete, number) : number;
+
+        leader->copying_limit_ms = report->limit_ms;
+        /* An incomplete report omits the followers that still have time, so it clears none. */
+        if (complete > leader->roll_call) {
+                leader->roll_call = complete;
+                presume(c, leader, reports_followers ? NONE_BEHIND : ISOLATED_BEHIND);
+        }
+        for (int32_t i = 0; i < report->behind.n; i++) {
+                const struct lagging_follower *f = &report->behind.items[i];
+                const struct ctx_topic *t = ctx_topic_by_id(&c->ctx, &f->topic_id);
+                struct ctx_partition *p = t ? ctx_topic_partition(t, f->partition) : NULL;
+                struct ctx_slot *s = p && p->leader == leader->id ? ctx_slot(p, f->follower) : NULL;
+
+                if (s)
+                        note_behind(c, p, s);
+        }
+}
+
+/* --- polling --- */
+
+/* Returns whether a report is still awaited. */
+static bool poll_brokers(struct controller *c, const struct call *call)
+{
+        int64_t waited_ms = loop_now_ms(c->loop) - call->began_ms;
+        bool awaits = false;
+
+        /* No request can be sent, and every ruling reports the missing lease. */
+        if (!zk_lease_valid(c->zk))
+                return false;
+        map_for_each (struct ctx_broker, b, c->ctx.brokers) {
+                int64_t limit_ms = MAX(b->copying_limit_ms, copying_limit_ms(0));
+
+                if (!b->alive || !b->sender || b->voice == VOICE_SILENT || b->roll_call >= call->number)
+                        continue;
+                /* The caller needs a response, and a follower that was not seen is no spare. */
+                if (waited_ms > LIMITS_PER_CALL * limit_ms) {
+                        presume(c, b, ALL_BEHIND);
+                        continue;
+                }
+                sender_poll_followers(b->sender, call->number);
+                awaits = true;
+        }
+        return awaits;
 }
 
 static void drop_call(struct call *call)
 {
         list_remove(&call->node);
-        call->drop(call->arg);
+        if (call->drop)
+                call->drop(call->arg);
 }
 
 static void on_dropped(void *arg)
@@ -49,43 +116,69 @@ static void on_poll(struct controller *c, const struct zk_result *res, void *arg
 {
         struct call *call = arg;
         bool is_pending = res->r == 0 && list_linked(&call->node);
+        int64_t pause_ms = MIN(MAX((loop_now_ms(c->loop) - call->began_ms) / 2, POLL_MIN_MS), POLL_MAX_MS);
 
         if (is_pending)
                 voice_check(c);
-        if (is_pending && !awaits_response(c, call)) {
+        if (is_pending && !poll_brokers(c, call)) {
                 list_remove(&call->node);
-                call->done(c, call->arg);
+                ctl_progress(c);
+                if (call->done)
+                        call->done(c, call->arg);
                 free(call);
-        } else if (!is_pending || ctl_zk_delay(c, POLL_MS, on_poll, call, on_dropped) < 0) {
+        } else if (!is_pending || ctl_zk_delay(c, pause_ms, on_poll, call, on_dropped) < 0) {
                 on_dropped(call); /* an unfinished roll call proves nothing */
         }
 }
 
-void roll_call_forget(struct controller *c)
+int64_t roll_call(struct controller *c, void (*done)(struct controller *c, void *arg), ctl_drop_fn drop,
+                  void *arg)
 {
-        list_for_each_safe (node, next, &c->roll_calls)
-                drop_call(list_entry(node, struct call, node));
-}
-
-int roll_call(struct controller *c, int32_t except, void (*done)(struct controller *c, void *arg),
-              ctl_drop_fn drop, void *arg)
-{
+        struct roll_calls *all = &c->roll_calls;
         struct call *call = malloc(sizeof(*call));
 
         if (!call)
                 return -ENOMEM;
+        /* Leaders remember the numbers of earlier controllers. */
+        all->number = MAX(all->number, (int64_t)c->epoch << 32) + 1;
+        all->began_ms = loop_now_ms(c->loop);
         *call = (struct call){
-                .except = except, .began_ms = loop_now_ms(c->loop), .done = done, .drop = drop, .arg = arg};
-        if (ctl_zk_delay(c, POLL_MS, on_poll, call, on_dropped) < 0) {
+                .number = all->number, .began_ms = all->began_ms, .done = done, .drop = drop, .arg = arg};
+        if (ctl_zk_delay(c, POLL_MIN_MS, on_poll, call, on_dropped) < 0) {
                 free(call);
                 return -ENOMEM;
         }
-        list_push_back(&c->roll_calls, &call->node);
-        map_for_each (struct ctx_broker, b, c->ctx.brokers) {
-                if (!is_called(call, b) || sender_waits_since_ms(b->sender) > 0)
-                        continue;
-                sender_brokers_changed(b->sender); /* a small request that changes nothing */
-                sender_kick(b->sender);
-        }
-        return 0;
+        list_push_back(&all->open, &call->node);
+        all->is_due = false;
+        (void)poll_brokers(c, call); /* @done must not run before this returns */
+        return call->number;
+}
+
+bool roll_call_is_open(const struct controller *c, int64_t number)
+{
+        list_for_each (node, &c->roll_calls.open)
+                if (list_entry(node, struct call, node)->number == number)
+                        return true;
+        return false;
+}
+
+void roll_call_soon(struct controller *c)
+{
+        c->roll_calls.is_due = true;
+}
+
+void roll_call_tick(struct controller *c)
+{
+        const struct roll_calls *all = &c->roll_calls;
+
+        if (all->is_due && list_empty(&all->open) && loop_now_ms(c->loop) - all->began_ms >= REFRESH_MS &&
+            zk_lease_valid(c->zk))
+                (void)!roll_call(c, NULL, NULL, NULL); /* if it fails, it stays due */
+}
+
+void roll_call_forget(struct controller *c)
+{
+        c->roll_calls.number = 0;
+        list_for_each_safe (node, next, &c->roll_calls.open)
+                drop_call(list_entry(node, struct call, node));
 }

@@ -1,13 +1,26 @@
-/* Finds out which brokers respond right now. A broker that was killed stays registered and in its ISRs until
- * its session expires, and the controller notices only when it sends it a request. Unlike voice_ask_all(), a
- * roll call delays no leadership transfer. Controller thread. */
+/* Finds out which brokers respond right now, and which followers their leaders see copying
+ * (stop/copying_core.h). Registrations and ISRs show neither for many seconds. Controller thread.
+ *
+ * Roll calls are numbered. While one is open, the controller polls each broker with UpdateMetadata. The
+ * results are a broker's `voice` and a replica's `behind`. A leader of an earlier release, or of Apache Kafka,
+ * reports no followers, so its ISRs are taken on trust. */
 #pragma once
 
 #include "controller/engine/controller_internal.h"
 
-/* Calls @done once every registered broker but @except has responded or is VOICE_SILENT, which takes up to a
- * second. If the term ends first, it calls @drop instead. On -ENOMEM it calls neither. */
-int roll_call(struct controller *c, int32_t except, void (*done)(struct controller *c, void *arg),
-              ctl_drop_fn drop, void *arg) must_check;
+struct follower_report;
+
+/* Begins a roll call, and returns its number. Calls @done once every registered broker has reported or is
+ * VOICE_SILENT, which takes milliseconds in a healthy cluster and otherwise about a second. If the term ends
+ * first, it calls @drop instead. Both may be NULL. On -ENOMEM it calls neither. */
+int64_t roll_call(struct controller *c, void (*done)(struct controller *c, void *arg), ctl_drop_fn drop,
+                  void *arg) must_check;
+bool roll_call_is_open(const struct controller *c, int64_t number);
+/* Has roll_call_tick() refresh the results, and continue to do so while a follower is behind. */
+void roll_call_soon(struct controller *c);
+void roll_call_tick(struct controller *c);
+/* @leader has responded to a poll for roll call @number. */
+void roll_call_on_report(struct controller *c, struct ctx_broker *leader, int64_t number,
+                         const struct follower_report *report);
 /* The term ends: drops every roll call now, because the controller's loop may never run again. */
 void roll_call_forget(struct controller *c);

@@ -14,6 +14,7 @@
 #include "controller/engine/controller_internal.h"
 #include "controller/engine/moves.h"
 #include "controller/engine/recovery.h"
+#include "controller/engine/roll_call.h"
 #include "wire/error.h"
 #include "wire/leader_and_isr.h"
 #include "wire/stop_replica.h"
@@ -68,6 +69,11 @@ struct sender {
         bool settings_unknown;                     /* according to its last response to UpdateMetadata */
         int64_t refusal_pause_ms, refusal_over_ms; /* loop clock: then it is told again */
         int64_t since_ms; /* loop clock: the request that is not answered yet was first sent; 0: none */
+        struct {
+                int64_t wanted, sent; /* numbers; `sent` is that of the last UpdateMetadata, or 0 */
+                uint64_t roles;       /* the position of queue[KIND_LAI] when `wanted` began */
+                bool is_due;
+        } roll_call;
         unsigned attempts, streak;
         enum kind turn; /* whose turn it is after a streak */
 };
@@ -453,6 +459,8 @@ static void settle_um(struct sender *s, const struct update_metadata_response *r
         s->settings_unknown = res->settings_unknown;
         s->broker->stuck = res->followers_stuck;
         s->counted = s->sent_cluster_stops;
+        if (s->roll_call.sent > 0)
+                roll_call_on_report(s->c, s->broker, s->roll_call.sent, &res->followers);
 }
 
 static void settle(struct sender *s, const void *response)
@@ -618,6 +626,12 @@ static bool awaits_elections(const struct sender *s)
         return false;
 }
 
+/* A broker cannot report on a partition before it knows that it leads it. */
+static bool polls_followers(const struct sender *s)
+{
+        return s->roll_call.is_due && (sender_told(s) || (!s->full_due && s->acked[KIND_LAI] >= s->roll_call.roles));
+}
+
 /* The live brokers first, then everything it hosts; later LeaderAndIsr, metadata, StopReplica in turn, so
  * that none starves. */
 static bool choose(struct sender *s)
@@ -642,7 +656,7 @@ static bool choose(struct sender *s)
         for (enum kind i = 0; i < N_KINDS; i++) {
                 s->kind = (first + i) % N_KINDS;
                 fill_items(s, s->kind, max);
-                if (s->n_items > 0) {
+                if (s->n_items > 0 || (s->kind == KIND_UM && polls_followers(s))) {
                         s->streak = s->kind == KIND_LAI ? s->streak + 1 : 0;
                         s->turn = s->kind == KIND_UM ? KIND_STOP : s->kind == KIND_STOP ? KIND_UM : s->turn;
                         return true;
@@ -682,6 +696,8 @@ static int send_items(struct sender *s)
                 /* A new controller has queued its partitions only once it is publicly active. */
                 s->has_backlog = s->queue[KIND_UM].count > 0 || !atomic_load(&c->active);
                 body.um.backlog = s->has_backlog ? BACKLOG_SOME : BACKLOG_NONE;
+                body.um.roll_call = s->roll_call.sent = polls_followers(s) ? s->roll_call.wanted : 0;
+                s->roll_call.is_due &= s->roll_call.sent == 0;
         }
         metric_add(&controller_metric_sent, 1);
         return kclient_request(s->client, wire_api_find(kinds[s->kind].api_key), kinds[s->kind].version,
@@ -774,6 +790,16 @@ void sender_ping(struct sender *s)
         if (!s || !sender_idle(s))
                 return;
         sender_brokers_changed(s);
+        sender_kick(s);
+}
+
+void sender_poll_followers(struct sender *s, int64_t number)
+{
+        if (number > s->roll_call.wanted) {
+                s->roll_call.wanted = number;
+                s->roll_call.roles = s->queue[KIND_LAI].pushed;
+        }
+        s->roll_call.is_due = true;
         sender_kick(s);
 }
 

@@ -607,6 +607,8 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         .mute = s->broker->mute,
                         .recallable = s->broker->drain && !s->broker->released,
                         .copies = !s->broker->stuck,
+                        .behind = s->behind && s->broker_id != p->leader,
+                        .has_waited = s->has_waited,
                         .bounced = s->bounced,
                         .sick = ctx_slot_is_sick(s),
                         .unverified = s->unverified,

@@ -64,6 +64,11 @@ struct ctx_broker {
         int64_t asked_ms;         /* loop clock: VOICE_ASKED since */
         int32_t returned;         /* leaderships returned since it came back */
         int64_t in_sync_since_ms; /* loop clock, kept while leadership is due; 0: it is not */
+        int64_t roll_call;        /* the last one for which it has reported on all its followers */
+        int64_t copying_limit_ms; /* the time that it gives them */
+        uint32_t undos;           /* requests to undo its drain */
+        bool has_waited;          /* the same may hold for some of its replicas */
+        int64_t waited_ms;        /* loop clock: when that was last set */
 };
 
 struct ctx_slot { /* one replica */
@@ -77,6 +82,7 @@ struct ctx_slot { /* one replica */
         bool damaged : 1;                /* that answer said that its log lacks records or has corrupt ones */
         bool damage_reported : 1;        /* the same of the answer that is being read */
         bool unverified : 1;             /* it said that the log has not been verified since a crash */
+        bool behind : 1, has_waited : 1; /* as in election_replica */
         bool taken : 1;                  /* its leadership is being returned and is not yet counted */
         bool slow : 1;                   /* it was too slow as the successor of the current move */
         bool bounced : 1;                /* restarted; not yet taken out of the ISR */
@@ -239,6 +245,11 @@ struct ctx_slot *ctx_slot(struct ctx_partition *p, int32_t broker_id); /* NULL: 
 bool ctx_in_isr(const struct ctx_partition *p, int32_t broker_id);
 /* Whether the replica cannot serve properly: see `sick` in struct election_replica. */
 bool ctx_slot_is_sick(const struct ctx_slot *s);
+/* Whether it is sick only because its broker is isolated, so that it may still copy from some leaders. */
+static inline bool ctx_slot_is_only_isolated(const struct ctx_slot *s)
+{
+        return !s->damaged && s->broker->health.stepped_down && s->broker->health.state == HEALTH_ISOLATED;
+}
 /* Has a leader, and that broker lives. */
 bool ctx_partition_online(const struct ctx *c, const struct ctx_partition *p);
 

@@ -102,13 +102,18 @@ static bool leader_serves(const struct drain_partition *p)
         return false;
 }
 
-/* Whether the replica is needed depends on signs of life that are due within a moment. */
-static bool awaits_sign_of_life(const struct drain_partition *p)
+static bool has_asked_member(const struct drain_partition *p)
 {
-        for (int i = 0; p->min_isr > 1 && i < p->state.n_replicas; i++)
+        for (int i = 0; i < p->state.n_replicas; i++)
                 if (p->state.replicas[i].voice == VOICE_ASKED && in_isr(p, p->state.replicas[i].id))
                         return true;
         return false;
+}
+
+/* Whether the replica is needed depends on signs of life that are due within a moment. */
+static bool awaits_sign_of_life(const struct drain_partition *p)
+{
+        return p->min_isr > 1 && has_asked_member(p);
 }
 
 static bool stop_must_wait(const struct drain_partition *p)
@@ -119,19 +124,27 @@ static bool stop_must_wait(const struct drain_partition *p)
                                                         .broker_id = p->broker_id,
                                                         .min_isr = p->min_isr},
                          &v);
-        return v.awaited && v.wait != STOP_WAIT_NEVER;
+        if (v.unconfirmed || v.spare_behind)
+                return !has_asked_member(p);
+        return v.awaited && stop_verdict_waits(&v);
 }
 
 static void judge_followed(const struct drain_partition *p, struct drain_verdict *ret)
 {
-        bool is_recalled = leader_serves(p) && election_recalls(&p->state, p->broker_id);
+        /* A doubt about the others holds the stop up, but calls no replica back before the ISR has shrunk.
+         * Otherwise a moment of load would undo a whole drain, which adds to that load. */
+        bool has_withdrawn = p->stopped && !in_isr(p, p->broker_id) && p->state.n_isr >= p->min_isr;
+        bool is_recalled = leader_serves(p) && !has_withdrawn && election_recalls(&p->state, p->broker_id);
+        bool is_kept;
 
         ret->in_isr = p->state.n_isr > 1 && in_isr(p, p->broker_id);
-        ret->needed = ret->in_isr && leader_serves(p) && election_needs_draining(&p->state);
-        ret->needed |= is_recalled && stop_must_wait(p);
+        is_kept = ret->in_isr && leader_serves(p) && election_needs_draining(&p->state);
+        ret->needed = is_kept || stop_must_wait(p);
         if (ret->needed) {
-                ret->need = p->stop_sent && !p->busy ? DRAIN_NEED_FOLLOW : DRAIN_NEED_WAIT;
-                ret->stuck = !p->stop_sent && !p->busy;
+                bool resumes = p->stop_sent && (is_kept || is_recalled);
+
+                ret->need = resumes && !p->busy ? DRAIN_NEED_FOLLOW : DRAIN_NEED_WAIT;
+                ret->stuck = !resumes && !p->busy;
                 ret->reason = DRAIN_REASON_MIN_ISR;
         } else if (is_recalled) {
                 /* No wait would make its stop safer, so the drain is complete although it follows. */

@@ -91,8 +91,8 @@ static struct isr_count count_isr(const struct election_input *in, int32_t leade
                 if (!serves(r) || !in_isr(in, r->id) || is_worse(in, r, leader))
                         continue;
                 n.with += !r->draining || !r->mute;
-                /* A frozen or dead broker is about to leave the ISR. */
-                n.without += !r->draining && r->voice != VOICE_SILENT;
+                /* A frozen, dead or lagging broker is about to leave the ISR. */
+                n.without += !r->draining && r->voice != VOICE_SILENT && (!r->behind || r->id == leader);
         }
         return n;
 }
@@ -261,6 +261,9 @@ static bool is_better_successor(const struct election_replica *a, const struct e
 {
         if (a->rank != b->rank)
                 return a->rank < b->rank;
+        /* Writes with acks=1 wait for the successor, and a forced move loses what it lacks. */
+        if (a->behind != b->behind)
+                return b->behind;
         /* The leader is about to stop, and may take the only sound copy with it. */
         if (a->unverified != b->unverified)
                 return b->unverified;

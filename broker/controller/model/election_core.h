@@ -35,6 +35,8 @@ struct election_replica {
         bool draining;   /* R13, R15: no leadership, leaves the ISR */
         bool recallable; /* draining, but its process stays until its stop is safe */
         bool copies;     /* outside the ISR, it is expected to catch up without a restart */
+        bool behind;     /* in the last roll call, its leader did not see it copying */
+        bool has_waited; /* its broker's stop has waited for this partition, which still lacks replicas */
         bool stopped;    /* its StopReplica is acknowledged or given up on (R11) */
         bool mute;       /* draining, and will not fetch again: of no use in an ISR */
         bool leaving;    /* its reassignment ends: no leadership, leaves the ISR (R60, KAFKA-1097) */

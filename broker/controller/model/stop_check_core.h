@@ -42,10 +42,15 @@ struct stop_verdict {
         bool unclean;     /* UNAVAILABLE, and unclean.leader.election.enable would lose messages instead */
         bool never_safe;  /* RF <= min.insync.replicas: stopping any replica blocks acks=all */
         bool unconfirmed; /* the drain relies on a replica whose broker has not responded to the controller */
+        bool spare_behind; /* or on one that its leader has not seen copying */
+        int32_t spare;     /* that replica's broker */
+        bool prolongs;     /* the partition lacks replicas, and may need this one when others return */
         int32_t left;     /* members of the ISR without it */
 };
 
 void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict *ret);
+/* Whether the partition makes the stop wait. */
+bool stop_verdict_waits(const struct stop_verdict *v);
 
 /* --- the sum over a broker's partitions --- */
 
@@ -67,7 +72,8 @@ struct stop_check {
                            waiting can change it */
         int32_t doomed; /* the same, but no wait can change it */
         int32_t delays, unclean, never_safe, unconfirmed; /* partitions of which that holds */
-        int32_t awaited;
+        int32_t awaited, spare_behind, prolongs;
+        struct stop_check_item behind; /* the first of `spare_behind` */
         int32_t settings_unknown; /* replicated partitions whose min.insync.replicas is not known */
         struct stop_check_item *listed[N_STOP_RISKS]; /* the caller's memory, `max` each; NULL: no list */
         size_t n_listed[N_STOP_RISKS], max;

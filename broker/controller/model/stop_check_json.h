@@ -13,3 +13,5 @@ json_t *json_of_ids(const int32_t *ids, int32_t n);
 json_t *stop_check_add_json(json_t *check, const struct stop_check *sum, const struct stop_facts *facts);
 /* The member `risks` of a drain response: the counts, and one list with the worst risks first. */
 json_t *stop_check_summary_json(const struct stop_check *sum);
+/* Explains the cause `spare_behind` by one partition, and names the ways out. */
+json_t *stop_check_behind_text(const struct stop_check_item *item);

@@ -1,0 +1,26 @@
+/* What a leader has seen of one follower in the controller's roll calls (stop/copying_core.h). Pure; the
+ * caller holds the partition's lock.
+ *
+ * A poll for a new roll call sets a mark. The mark stays until the follower reaches it, so a follower that is
+ * stuck delays only one roll call, and frequent roll calls do not keep moving the mark of a sound one. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Zeroed, the follower has passed no roll call. */
+struct sighting {
+        int64_t passed; /* the last roll call whose mark it reached in time */
+        int64_t marked; /* the roll call of the mark; there is none if that is `passed` */
+        int64_t mark, marked_ms;
+        bool owes_fetch; /* it has not fetched since the mark was set; the leader clears this */
+};
+
+struct sighting_poll {
+        int64_t roll_call, limit_ms, now_ms;
+};
+
+/* Judges the mark, and sets the next one if needed. Returns whether the follower is behind. Otherwise it has
+ * either passed the roll call, or still has time. */
+bool sighting_update(struct sighting *s, const struct sighting_poll *poll, int64_t leader_end,
+                     int64_t follower_end);
