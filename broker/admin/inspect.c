@@ -69,15 +69,17 @@ static void add_condition(json_t *check, const struct broker_check *c, enum stop
         if (!json_object_get(check, "conditions"))
                 (void)json_object_set_new(check, "conditions", json_array());
         (void)json_array_append_new(json_object_get(check, "conditions"),
-                                    json_pack("{s:s, s:s, s:s, s:o}", "name", name, "cause", name, "goes_away",
-                                              stop_wait_name(c->facts.cure[cause]), "message", message));
+                                    json_pack("{s:s, s:s, s:s, s:o}", "name", name, "cause", name,
+                                              "goes_away", stop_wait_name(c->facts.cure[cause]), "message",
+                                              message));
 }
 
 static json_t *unknown_settings_text(const struct broker_check *c)
 {
-        return json_sprintf("min.insync.replicas is unknown for %d partitions: the log of broker %d names the "
-                            "settings to repair in ZooKeeper, before stepdown configs alter reloads them",
-                            (int)c->sum.settings_unknown, (int)c->controller_id);
+        return json_sprintf(
+                "min.insync.replicas is unknown for %d partitions: the log of broker %d names the "
+                "settings to repair in ZooKeeper, before stepdown configs alter reloads them",
+                (int)c->sum.settings_unknown, (int)c->controller_id);
 }
 
 static json_t *check_json(const struct broker_check *c, int64_t budget_ms)

@@ -113,9 +113,10 @@ void controller_on_session(struct controller *c, enum zk_event e);
  */
 void controller_on_registered(struct controller *c, int64_t broker_epoch);
 
-/* The health reports of all registered brokers, which are copied. With @yields this broker resigns as the
- * controller, and stands for election only if no other broker does. */
-void controller_on_health(struct controller *c, const struct health_member *members, size_t n, bool yields);
+/* The health reports of all registered brokers, which are copied. With CANDIDACY_YIELDS this broker resigns
+ * as the controller, and stands for election only if no other broker does. */
+void controller_on_health(struct controller *c, const struct health_member *members, size_t n,
+                          enum candidacy candidacy);
 
 /* --- who is it; [any thread], lock-free or a short lock --- */
 int32_t controller_active_id(const struct controller *c); /* last known controller, -1: unknown */
@@ -193,8 +194,8 @@ struct drain_status {
                 *risks; /* D4: what stopping the broker means now; answers to a request only */
         bool unsafe;    /* D4: nothing has begun; `risks` says which partitions are worth waiting for */
         const struct stop_check_item *behind; /* a partition whose spare is behind; or NULL */
-        struct unhealthy_broker worst_other; /* the least healthy other broker; health NULL: none is unfit */
-        int32_t leaving;                     /* another broker that counts as gone for this stop; -1: none */
+        struct unhealthy_broker worst_other;  /* the least healthy other broker; health NULL: none is unfit */
+        int32_t leaving;                      /* another broker that counts as gone for this stop; -1: none */
         bool ended;           /* with `stale`: a drain with this id is over, however its broker stands */
         struct ruling ruling; /* for a stop now; RULING_NONE: not evaluated for this response */
         struct queue_report queue;

@@ -12,7 +12,8 @@
 
 static void count_ticks(struct health *h, const struct health_facts *f)
 {
-        h->cut_off_ticks = f->isolation != ISOLATION_NONE ? MIN(h->cut_off_ticks + 1, CUT_OFF_TICKS) : 0;
+        h->link_ticks = f->isolation != ISOLATION_NONE ? MIN(h->link_ticks + 1, CUT_OFF_TICKS) : 0;
+        h->cut_off_ticks = f->isolation >= ISOLATION_SHARED ? MIN(h->cut_off_ticks + 1, CUT_OFF_TICKS) : 0;
         h->blamed_ticks = f->isolation == ISOLATION_BLAMED ? MIN(h->blamed_ticks + 1, CUT_OFF_TICKS) : 0;
         h->slowness = f->disk_slow ? MIN(h->slowness + SLOW_WEIGHT, SLOW_ENTER) : MAX(h->slowness - 1, 0);
         if (!h->stepped_down && h->relapses > 0 && ++h->sound_ticks >= STABLE_TICKS)
@@ -23,7 +24,7 @@ static enum health_state observe(const struct health *h, const struct health_fac
 {
         if (f->disk_wait_ticks >= HEALTH_TIMEOUT_TICKS)
                 return HEALTH_DISK_HUNG;
-        if (f->isolation != ISOLATION_NONE && h->cut_off_ticks >= CUT_OFF_TICKS)
+        if (f->isolation >= ISOLATION_SHARED && h->cut_off_ticks >= CUT_OFF_TICKS)
                 return HEALTH_ISOLATED;
         if (f->disk_full)
                 return HEALTH_DISK_FULL;
@@ -64,6 +65,19 @@ static void consider_returning(struct health *h, enum health_state seen, bool ti
         h->relapses = MIN(h->relapses + 1, RELAPSES_MAX);
 }
 
+static enum candidacy candidacy_of(const struct health *h, const struct health_facts *f)
+{
+        enum isolation link = h->link_ticks >= CUT_OFF_TICKS ? f->isolation : ISOLATION_NONE;
+
+        /* With a failed directory a broker keeps leading the partitions in its other directories. */
+        if (h->stepped_down || (h->state == HEALTH_DISK_FAILED && f->best_peer < HEALTH_DISK_FAILED))
+                return CANDIDACY_YIELDS;
+        /* A leader that cannot reach the controller could never shrink its ISRs. */
+        if (link == ISOLATION_BYPASSED)
+                return CANDIDACY_YIELDS;
+        return link == ISOLATION_SPLIT ? CANDIDACY_IN_TURNS : CANDIDACY_FULL;
+}
+
 void health_step(struct health *h, const struct health_facts *f, bool tick)
 {
         enum health_state seen;
@@ -77,9 +91,7 @@ void health_step(struct health *h, const struct health_facts *f, bool tick)
                 h->state = seen;
                 consider_stepping_down(h, f, tick);
         }
-        /* With a failed directory a broker keeps leading the partitions in its other directories. */
-        h->yields_controller =
-                h->stepped_down || (h->state == HEALTH_DISK_FAILED && f->best_peer < HEALTH_DISK_FAILED);
+        h->candidacy = candidacy_of(h, f);
         assert(!h->stepped_down || health_is_sick(h->state));
         assert(!h->recovering || h->stepped_down);
 }

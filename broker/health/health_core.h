@@ -27,9 +27,9 @@ struct health_facts {
 struct health { /* zeroed at the start */
         enum health_state state;
         bool stepped_down;
-        bool recovering;        /* stepped down, but the fault is gone */
-        bool yields_controller; /* another broker should be the controller */
-        int32_t cut_off_ticks, blamed_ticks, slowness, alone_ticks, clear_ticks;
+        bool recovering; /* stepped down, but the fault is gone */
+        enum candidacy candidacy;
+        int32_t link_ticks, cut_off_ticks, blamed_ticks, slowness, alone_ticks, clear_ticks;
         int32_t relapses, sound_ticks;
 };
 

@@ -2,94 +2,88 @@
 
 #include <errno.h>
 
-struct node {
-        const struct health_member *member;
-        int32_t broken; /* links to brokers that remain */
-        bool remains, blamed;
+struct cluster {
+        const struct health_member *members;
+        size_t n;
+        bool *is_isolated; /* by index */
 };
 
-static bool is_broken(const struct health_member *a, const struct health_member *b)
+/* A hung disk explains why its broker does not respond, so its links say nothing about the network. */
+static bool takes_part(const struct health_member *m)
 {
-        return a != b && (health_peers_contain(&a->report.unreachable, b->id) ||
-                          health_peers_contain(&b->report.unreachable, a->id));
+        return m->report.status.state != HEALTH_DISK_HUNG;
+}
+
+static bool misses(const struct health_member *a, const struct health_member *b)
+{
+        return health_peers_contain(&a->report.unreachable, b->id);
 }
 
 static bool mentions(const struct health_member *a, const struct health_member *b)
 {
-        return health_peers_contain(&a->report.unreachable, b->id) ||
-               health_peers_contain(&a->report.acknowledged, b->id);
-}
-
-/* On a tie, a broker that is already sick goes first, so that the blame does not move between brokers. */
-static bool is_worse(const struct node *a, const struct node *b)
-{
-        bool a_sick = health_is_sick(a->member->report.status.state),
-             b_sick = health_is_sick(b->member->report.status.state);
-
-        if (a->broken != b->broken)
-                return a->broken > b->broken;
-        return a_sick != b_sick ? a_sick : a->member->id > b->member->id;
-}
-
-static bool blame_worst(struct node *nodes, size_t n)
-{
-        struct node *worst = NULL;
-
-        for (size_t i = 0; i < n; i++)
-                if (nodes[i].remains && nodes[i].broken > 0 && (!worst || is_worse(&nodes[i], worst)))
-                        worst = &nodes[i];
-        if (!worst)
-                return false;
-        worst->remains = false;
-        worst->blamed = true;
-        for (size_t i = 0; i < n; i++)
-                nodes[i].broken -= is_broken(nodes[i].member, worst->member);
-        return true;
+        return misses(a, b) || health_peers_contain(&a->report.acknowledged, b->id);
 }
 
 /* A dead broker is unreachable too, until its session expires. Only one that has written about the link is
- * known to be alive, and able to take over. */
-static bool is_confirmed(const struct health_member *a, const struct health_member *b)
+ * known to be alive. */
+static bool is_broken(const struct health_member *a, const struct health_member *b)
 {
-        return is_broken(a, b) && mentions(a, b) && mentions(b, a);
+        return a != b && takes_part(a) && takes_part(b) && (misses(a, b) || misses(b, a)) && mentions(a, b) &&
+               mentions(b, a);
 }
 
-static enum isolation verdict_on(const struct node *nodes, size_t n, const struct node *self)
+static bool reaches_minority(const struct cluster *c, size_t self)
 {
-        size_t remaining = 0, blamed = 0;
-        bool from_remaining = false, from_blamed = false;
+        size_t all = 0, lost = 0;
 
-        for (size_t i = 0; i < n; i++) {
-                bool cut_off = is_confirmed(self->member, nodes[i].member);
-
-                remaining += nodes[i].remains;
-                blamed += nodes[i].blamed;
-                from_remaining |= cut_off && nodes[i].remains;
-                from_blamed |= cut_off && nodes[i].blamed;
+        for (size_t i = 0; i < c->n; i++) {
+                all += takes_part(&c->members[i]);
+                lost += is_broken(&c->members[self], &c->members[i]);
         }
-        if (remaining < blamed)
-                return from_remaining || from_blamed ? ISOLATION_SHARED : ISOLATION_NONE;
-        return self->blamed && from_remaining ? ISOLATION_BLAMED : ISOLATION_NONE;
+        return 2 * lost > all;
+}
+
+/* Whether it is cut off from a broker that is not isolated. */
+static bool has_broken_link(const struct cluster *c, size_t self)
+{
+        for (size_t i = 0; i < c->n; i++)
+                if (!c->is_isolated[i] && is_broken(&c->members[self], &c->members[i]))
+                        return true;
+        return false;
+}
+
+static enum isolation verdict_on(const struct cluster *c, size_t self)
+{
+        size_t all = 0, isolated = 0;
+        bool is_bypassed = false;
+
+        for (size_t i = 0; i < c->n; i++) {
+                const struct health_member *m = &c->members[i];
+
+                all += takes_part(m);
+                isolated += c->is_isolated[i];
+                is_bypassed |= m->report.status.state < HEALTH_DISK_FAILED && !c->is_isolated[i] &&
+                               !misses(&c->members[self], m) && !has_broken_link(c, i);
+        }
+        /* If most brokers stepped down, the rest could not keep min.insync.replicas either. */
+        if (c->is_isolated[self])
+                return 2 * isolated > all ? ISOLATION_SHARED : ISOLATION_BLAMED;
+        if (!has_broken_link(c, self))
+                return ISOLATION_NONE;
+        return is_bypassed ? ISOLATION_BYPASSED : ISOLATION_SPLIT;
 }
 
 int isolation_judge(const struct health_member *members, size_t n, int32_t self)
 {
-        cleanup_with(freep) struct node *nodes = calloc(n + 1, sizeof(*nodes));
+        cleanup_with(freep) bool *is_isolated = calloc(n + 1, sizeof(*is_isolated));
+        const struct cluster c = {members, n, is_isolated};
 
-        if (!nodes)
+        if (!is_isolated)
                 return -ENOMEM;
-        /* A hung disk explains why its broker does not respond, so its links say nothing about the network.
-         */
         for (size_t i = 0; i < n; i++)
-                nodes[i] = (struct node){.member = &members[i],
-                                         .remains = members[i].report.status.state != HEALTH_DISK_HUNG};
-        for (size_t i = 0; i < n; i++)
-                for (size_t k = 0; k < n; k++)
-                        nodes[i].broken += nodes[k].remains && is_broken(&members[i], &members[k]);
-        while (blame_worst(nodes, n))
-                continue;
+                is_isolated[i] = reaches_minority(&c, i);
         for (size_t i = 0; i < n; i++)
                 if (members[i].id == self)
-                        return (int)verdict_on(nodes, n, &nodes[i]);
+                        return (int)verdict_on(&c, i);
         return ISOLATION_NONE;
 }

@@ -186,14 +186,14 @@ static void announce_cluster(struct health_monitor *m)
         size_t n;
         const struct health_member *members = board_members(m->board, &n);
 
-        m->ops.on_cluster(members, n, m->health.yields_controller, m->ops.userdata);
+        m->ops.on_cluster(members, n, m->health.candidacy, m->ops.userdata);
 }
 
 static void decide(struct health_monitor *m, bool tick)
 {
         const struct health_status before = m->status;
         struct health_status *now = &m->report.status;
-        bool yielded = m->health.yields_controller;
+        enum candidacy candidacy = m->health.candidacy;
         struct findings f = {0};
         char cause[CAUSE_ROOM];
 
@@ -207,7 +207,7 @@ static void decide(struct health_monitor *m, bool tick)
         text_copy(now->cause, sizeof(now->cause), cause);
         set_status(m, now);
         board_publish(m->board, &m->report);
-        if (yielded != m->health.yields_controller)
+        if (candidacy != m->health.candidacy)
                 announce_cluster(m);
         m->ops.on_decided(&m->health, now,
                           now->state != before.state || strcmp(now->cause, before.cause) != 0,

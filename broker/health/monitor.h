@@ -30,8 +30,8 @@ struct health_ops {
         /* After every decision, which is at least once per tick. @changed: the status differs. */
         void (*on_decided)(const struct health *h, const struct health_status *status, bool changed,
                            void *userdata);
-        /* The registered brokers, their reports or health.yields_controller have changed. */
-        void (*on_cluster)(const struct health_member *members, size_t n, bool yields_controller,
+        /* The registered brokers, their reports or health.candidacy have changed. */
+        void (*on_cluster)(const struct health_member *members, size_t n, enum candidacy candidacy,
                            void *userdata);
         void *userdata;
 };

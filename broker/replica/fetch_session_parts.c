@@ -255,8 +255,7 @@ static void sweep(struct fetch_op *op, int64_t now_ms)
         size_t cursor = 0;
         void *value;
 
-        if (!(is_due || is_prompted) ||
-            (!s->follower && fetch_lease_valid(op->m)))
+        if (!(is_due || is_prompted) || (!s->follower && fetch_lease_valid(op->m)))
                 return;
         s->swept_ms = now_ms;
         s->swept_prompts = op->prompts;

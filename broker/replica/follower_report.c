@@ -61,8 +61,9 @@ static int fill_report(const struct tally *t, struct arena *a, struct follower_r
                 return -ENOMEM;
         if (n > 0)
                 memcpy(items, t->behind.data, t->behind.len);
-        *ret = (struct follower_report){
-                .limit_ms = (int32_t)t->poll.limit_ms, .complete = t->complete, .behind = {items, (int32_t)n}};
+        *ret = (struct follower_report){.limit_ms = (int32_t)t->poll.limit_ms,
+                                        .complete = t->complete,
+                                        .behind = {items, (int32_t)n}};
         return 0;
 }
 

@@ -78,11 +78,12 @@ static void on_decided(const struct health *h, const struct health_status *statu
                 show_in_unit(s, status);
 }
 
-static void on_cluster(const struct health_member *members, size_t n, bool yields_controller, void *userdata)
+static void on_cluster(const struct health_member *members, size_t n, enum candidacy candidacy,
+                       void *userdata)
 {
         struct server *s = userdata;
 
-        controller_on_health(s->controller, members, n, yields_controller);
+        controller_on_health(s->controller, members, n, candidacy);
 }
 
 /* The session timeout already states how long the operator lets a broker be unresponsive. */

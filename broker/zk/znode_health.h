@@ -42,6 +42,13 @@ static inline bool health_is_unresponsive(enum health_state s)
         return s >= HEALTH_ISOLATED;
 }
 
+/* How a broker's health bears on the controller role. It is not published. */
+enum candidacy {
+        CANDIDACY_FULL,
+        CANDIDACY_YIELDS,   /* another broker should be the controller */
+        CANDIDACY_IN_TURNS, /* no broker reaches all others, so each side needs the role at times */
+};
+
 struct health_status {
         enum health_state state;
         bool stepped_down;             /* it is sick, and asks the controller to move its leadership */

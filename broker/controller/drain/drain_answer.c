@@ -59,7 +59,8 @@ static struct ruling rule_and_record(struct controller *c, const struct ctx_brok
         /* This broker may be the leader or the follower of records that are still being copied. */
         if (b->stopping && shutdown_holds_stops(&c->shutdown))
                 return (struct ruling){RULING_WAIT, CAUSE_SHUTDOWN_SPREADS, GAP_NONE};
-        if (isr_needed > 0 && !stays_needed && sum->spare_behind == 0 && facts.cure[CAUSE_REPLICAS] == STOP_WAIT_NOTHING)
+        if (isr_needed > 0 && !stays_needed && sum->spare_behind == 0 &&
+            facts.cure[CAUSE_REPLICAS] == STOP_WAIT_NOTHING)
                 facts.cure[CAUSE_REPLICAS] = STOP_WAIT_CATCH_UP;
         ruling = stop_ruling(&facts, (struct stop_policy){.forced = b->drain && b->drain->overruled});
         if (!b->drain)

@@ -5,7 +5,8 @@
 
 /* --- roll calls --- */
 
-static bool needs_roll_call(const struct controller *c, const struct ctx_broker *b, const struct drain_call *q)
+static bool needs_roll_call(const struct controller *c, const struct ctx_broker *b,
+                            const struct drain_call *q)
 {
         const struct znode_slot *s = c->drains->slot.cur;
         bool has_handed_over = b->drain && b->leaders_multi == 0;

@@ -47,7 +47,8 @@ static int drain_make(struct controller *c, struct ctx_broker *b, const struct s
         b->drain = d;
         atomic_fetch_add(&c->n_drains, 1);
         drain_history_begin(c, d);
-        /* Each transfer then waits until its successor has fetched. The verdict has a roll call of its own. */
+        /* Each transfer then waits until its successor has fetched. The verdict has a roll call of its own.
+         */
         (void)!roll_call(c, NULL, NULL, NULL);
         voice_ask_all(c, b);
         sender_announce_brokers(c); /* so that consumers stop reading from its followers */

@@ -15,7 +15,7 @@ static bool has_unknown_settings(const struct ctx_partition *p)
 }
 
 static struct stop_verdict add(const struct controller *c, const int32_t *group, int32_t n_group,
-                const struct ctx_partition *p, struct stop_check *sum)
+                               const struct ctx_partition *p, struct stop_check *sum)
 {
         struct election_replica replicas[ZNODE_MAX_REPLICAS];
         const int32_t min_isr = ctx_min_isr(p);

@@ -69,7 +69,8 @@ static int members_of(const struct controller *c, const struct ctx_partition *p,
         for (uint16_t i = 0; i < p->n_slots && n < ZNODE_MAX_REPLICAS; i++)
                 ret[n++] = (struct isr_member){.id = p->slots[i].broker_id,
                                                .epoch = p->slots[i].broker->epoch,
-                                               .conditions = conditions_of_slot(p, &p->slots[i])};
+                                               .conditions = conditions_of_slot(p, &p->slots[i]),
+                                               .only_isolated = ctx_slot_is_only_isolated(&p->slots[i])};
         for (int32_t i = 0; i < p->n_isr && n < ZNODE_MAX_REPLICAS; i++) {
                 const struct ctx_broker *b = ctx_broker(&c->ctx, p->isr[i]);
                 bool known = false;

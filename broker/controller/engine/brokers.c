@@ -132,7 +132,7 @@ void brokers_start_sender(struct controller *c, struct ctx_broker *b)
 static void on_alive(struct controller *c, struct ctx_broker *b, struct found *f)
 {
         ctx_broker_set_alive(&c->ctx, b, f->epoch, &f->info);
-        b->health = health_of(c, b);
+        health_fill(c, b);
         slog_notice("broker-up", "a broker has joined the cluster", SL_INT("broker", b->id),
                     SL_INT("epoch", b->epoch));
         ctl_log_change(c, "Broker %d is up with epoch %lld; it hosts %zu replicas", (int)b->id,

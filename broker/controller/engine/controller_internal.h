@@ -83,8 +83,10 @@ struct brokers {
 
 struct reported {
         struct health_call *last; /* NULL before the first reports; kept across terms */
-        bool yields;              /* this broker is unhealthy and leaves the controller role to others */
-        int64_t vacant_since_ms;  /* loop clock: it has left the role vacant since then; 0: it has not */
+        enum candidacy candidacy;
+        int64_t turn_since_ms;   /* loop clock: in office with CANDIDACY_IN_TURNS since then; 0: it is not */
+        bool has_had_turn;       /* so it leaves the next term to another broker */
+        int64_t vacant_since_ms; /* loop clock: it has left the role vacant since then; 0: it has not */
         int64_t revisited_ms;
 };
 
@@ -330,7 +332,7 @@ void voice_heard(struct controller *c, struct ctx_broker *b);              /* it
 void voice_check(struct controller *c); /* now and then, while there are drains */
 
 /* --- health.c --- */
-struct health_status health_of(const struct controller *c, const struct ctx_broker *b); /* as last reported */
+void health_fill(const struct controller *c, struct ctx_broker *b); /* as last reported */
 void health_revisit(struct controller *c); /* decide again what unhealthy or demoted brokers still lead */
 void health_tick(struct controller *c);
 

@@ -182,6 +182,7 @@ static void on_controller_data(struct controller *c, const struct zk_result *res
         }
         c->garbage_said = false;
         own = res->stat.ephemeral_owner == zk_session_id(c->zk);
+        c->health.has_had_turn &= own;
         if (in_office && own) {
                 read_location(c, who.broker_id);
                 return;
@@ -206,7 +207,8 @@ static bool leaves_role_to_others(struct controller *c)
 
         if (c->health.vacant_since_ms == 0)
                 c->health.vacant_since_ms = now_ms;
-        return c->health.yields && now_ms - c->health.vacant_since_ms < YIELD_MS;
+        return (c->health.candidacy == CANDIDACY_YIELDS || c->health.has_had_turn) &&
+               now_ms - c->health.vacant_since_ms < YIELD_MS;
 }
 
 static void on_controller_exists(struct controller *c, const struct zk_result *res, void *arg)
@@ -255,6 +257,8 @@ void elector_check(struct controller *c)
 
 static void won(struct controller *c, int32_t epoch, const struct zk_stat *stat)
 {
+        c->health.has_had_turn = false;
+        c->health.turn_since_ms = 0;
         c->epoch = epoch;
         c->epoch_version = stat->version;
         c->elected_zk_ms = stat->mtime_ms;

@@ -2,45 +2,54 @@
  * ZooKeeper whether or not this controller is active, so a new term knows them before its first election. */
 #include "base/slog.h"
 #include "controller/engine/controller_internal.h"
+#include "controller/engine/roll_call.h"
 
 #define REVISIT_MS 1000
+#define TURN_MS    15000 /* long enough to serve one side of a broken link, and to finish a drain */
 
 struct health_call {
         struct ctl_call call;
-        bool yields;
+        enum candidacy candidacy;
         size_t n;
         struct reported_health {
                 int32_t id;
                 int64_t epoch;
                 struct health_status status;
+                struct health_peers unreachable;
         } reports[];
 };
 
-struct health_status health_of(const struct controller *c, const struct ctx_broker *b)
+void health_fill(const struct controller *c, struct ctx_broker *b)
 {
         const struct health_call *last = c->health.last;
 
-        /* A report from an earlier broker epoch says nothing about the current process. */
-        for (size_t i = 0; last && i < last->n; i++)
-                if (last->reports[i].id == b->id && last->reports[i].epoch == b->epoch)
-                        return last->reports[i].status;
-        return (struct health_status){0};
+        b->health = (struct health_status){0};
+        b->unreachable.n = 0;
+        for (size_t i = 0; last && i < last->n; i++) {
+                /* A report from an earlier broker epoch says nothing about the current process. */
+                if (last->reports[i].id != b->id || last->reports[i].epoch != b->epoch)
+                        continue;
+                b->health = last->reports[i].status;
+                b->unreachable = last->reports[i].unreachable;
+        }
 }
 
 static void take_report(struct controller *c, struct ctx_broker *b)
 {
         const struct health_status was = b->health;
 
-        b->health = health_of(c, b);
-        if (b->health.stepped_down == was.stepped_down)
+        health_fill(c, b);
+        if (b->health.stepped_down == was.stepped_down && (!was.stepped_down || b->health.state == was.state))
                 return;
-        if (b->health.stepped_down) {
+        if (!was.stepped_down) {
                 slog_warning("broker-stepped-down", "a broker is unhealthy; moving its leadership to others",
                              SL_INT("broker", b->id), SL_STR("state", health_state_name(b->health.state)),
                              SL_STR("cause", b->health.cause));
                 ctl_log_change(c, "Broker %d steps down: %s", (int)b->id, health_state_name(b->health.state));
-                if (ctl_is_active(c)) /* a dead broker is still registered, and must not take over */
-                        voice_ask_all(c, b);
+                /* A dead broker is still registered, and must not take over. An isolated one may still
+                 * respond. */
+                if (ctl_is_active(c))
+                        voice_ask_all(c, b->health.state == HEALTH_ISOLATED ? NULL : b);
         }
         for (size_t i = 0; i < b->n_hosted; i++)
                 writer_mark(c, ctx_partition(&c->ctx, b->hosted[i].partition), WRITER_URGENT);
@@ -63,14 +72,31 @@ void health_revisit(struct controller *c)
                 }
 }
 
+static void take_turns(struct controller *c)
+{
+        struct reported *h = &c->health;
+        int64_t now_ms = loop_now_ms(c->loop);
+
+        h->turn_since_ms = h->candidacy == CANDIDACY_IN_TURNS ? h->turn_since_ms ?: now_ms : 0;
+        if (h->turn_since_ms == 0 || now_ms - h->turn_since_ms < TURN_MS)
+                return;
+        h->has_had_turn = true;
+        ctl_resign_soon(c, "no broker reaches all others, so the controller role alternates");
+}
+
 /* A successor can appear without an event for the partition: a follower catches up, a drain is undone, or
  * another candidate is found to be silent. */
 void health_tick(struct controller *c)
 {
         bool any = false;
 
-        map_for_each (struct ctx_broker, b, c->ctx.brokers)
+        take_turns(c);
+        map_for_each (struct ctx_broker, b, c->ctx.brokers) {
                 any = any || sheds_leaders(b);
+                /* Its replicas stay in the ISRs only while they copy. */
+                if (ctx_broker_is_isolated(b))
+                        roll_call_soon(c);
+        }
         if (!any)
                 return;
         voice_check(c);
@@ -89,24 +115,26 @@ static void on_health(struct controller *c, struct ctl_call *call, bool active)
         }
         free(c->health.last);
         c->health.last = q;
-        c->health.yields = q->yields;
+        c->health.candidacy = q->candidacy;
         /* Only on news: if no other broker takes the role, this one resumes it and keeps it (elector.c). */
-        if (q->yields)
-                ctl_resign(c, "this broker is unhealthy");
+        if (q->candidacy == CANDIDACY_YIELDS)
+                ctl_resign(c, "this broker is unhealthy, or is cut off from another broker");
         map_for_each (struct ctx_broker, b, c->ctx.brokers)
                 if (b->alive)
                         take_report(c, b);
 }
 
-void controller_on_health(struct controller *c, const struct health_member *members, size_t n, bool yields)
+void controller_on_health(struct controller *c, const struct health_member *members, size_t n,
+                          enum candidacy candidacy)
 {
         struct health_call *q = malloc(sizeof(*q) + n * sizeof(q->reports[0]));
 
         if (!q)
                 return; /* the last reports stay in force until the next change */
-        *q = (struct health_call){.yields = yields, .n = n};
+        *q = (struct health_call){.candidacy = candidacy, .n = n};
         for (size_t i = 0; i < n; i++)
                 q->reports[i] =
-                        (struct reported_health){members[i].id, members[i].epoch, members[i].report.status};
+                        (struct reported_health){members[i].id, members[i].epoch, members[i].report.status,
+                                                 members[i].report.unreachable};
         ctl_post(c, &q->call, on_health);
 }

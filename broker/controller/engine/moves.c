@@ -12,10 +12,13 @@
 
 static bool is_planned(const struct ctx_broker *leader, enum election_kind kind)
 {
-        /* A leader that has reported itself hung or isolated cannot take part. */
+        /* A hung leader cannot take part, and an isolated one only while the controller reaches it. */
+        bool takes_part = ctx_broker_is_isolated(leader) ? leader->voice != VOICE_SILENT
+                                                         : !ctx_broker_is_unresponsive(leader);
+
         return (kind == ELECTION_DRAIN || kind == ELECTION_REASSIGN || kind == ELECTION_PREFERRED ||
                 kind == ELECTION_DEMOTED || kind == ELECTION_SICK) &&
-               leader->sender && !ctx_broker_is_unresponsive(leader);
+               leader->sender && takes_part;
 }
 
 /* The successor counts as leader already, or the next partitions would all choose the same broker. */

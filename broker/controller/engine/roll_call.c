@@ -39,7 +39,8 @@ static void presume(struct controller *c, const struct ctx_broker *leader, enum 
         for (size_t i = 0; i < leader->n_hosted; i++) {
                 struct ctx_partition *p = ctx_partition(&c->ctx, leader->hosted[i].partition);
 
-                for (struct ctx_slot *s = p->slots; p->leader == leader->id && s < p->slots + p->n_slots; s++) {
+                for (struct ctx_slot *s = p->slots; p->leader == leader->id && s < p->slots + p->n_slots;
+                     s++) {
                         s->behind = false;
                         if (what == ALL_BEHIND || (what == ISOLATED_BEHIND && ctx_slot_is_only_isolated(s)))
                                 note_behind(c, p, s);

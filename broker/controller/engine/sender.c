@@ -629,7 +629,8 @@ static bool awaits_elections(const struct sender *s)
 /* A broker cannot report on a partition before it knows that it leads it. */
 static bool polls_followers(const struct sender *s)
 {
-        return s->roll_call.is_due && (sender_told(s) || (!s->full_due && s->acked[KIND_LAI] >= s->roll_call.roles));
+        return s->roll_call.is_due &&
+               (sender_told(s) || (!s->full_due && s->acked[KIND_LAI] >= s->roll_call.roles));
 }
 
 /* The live brokers first, then everything it hosts; later LeaderAndIsr, metadata, StopReplica in turn, so

@@ -57,8 +57,9 @@ struct ctx_broker {
         bool released; /* drains, and has requested its controlled shutdown: nothing calls it back */
         bool stuck;    /* it reports that its replicas outside the ISR copy nothing */
         bool stopping; /* stops with the whole cluster (D8): no leadership, but it stays in the ISRs */
-        struct sender *sender;       /* while alive */
-        struct health_status health; /* as it reports it; zeroed while it is not alive */
+        struct sender *sender;           /* while alive */
+        struct health_status health;     /* as it reports it; zeroed while it is not alive */
+        struct health_peers unreachable; /* as it reports them */
         enum broker_voice voice;
         enum leader_rank rank;    /* kept while it is down */
         int64_t asked_ms;         /* loop clock: VOICE_ASKED since */
@@ -202,6 +203,10 @@ static inline bool ctx_broker_is_unresponsive(const struct ctx_broker *b)
 {
         return b->health.stepped_down && health_is_unresponsive(b->health.state);
 }
+static inline bool ctx_broker_is_isolated(const struct ctx_broker *b)
+{
+        return b->health.stepped_down && b->health.state == HEALTH_ISOLATED;
+}
 /* Whether it sends log reports. */
 static inline bool ctx_broker_reports(const struct ctx_broker *b)
 {
@@ -248,7 +253,7 @@ bool ctx_slot_is_sick(const struct ctx_slot *s);
 /* Whether it is sick only because its broker is isolated, so that it may still copy from some leaders. */
 static inline bool ctx_slot_is_only_isolated(const struct ctx_slot *s)
 {
-        return !s->damaged && s->broker->health.stepped_down && s->broker->health.state == HEALTH_ISOLATED;
+        return !s->damaged && ctx_broker_is_isolated(s->broker);
 }
 /* Has a leader, and that broker lives. */
 bool ctx_partition_online(const struct ctx *c, const struct ctx_partition *p);

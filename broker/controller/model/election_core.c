@@ -133,6 +133,12 @@ bool election_needs_draining(const struct election_input *in)
         return needs_draining_under(in, in->leader);
 }
 
+/* An isolated broker may still reach this leader. It learns of a new one only if it hears the controller. */
+static bool keeps_copying(const struct election_replica *r, bool new_leader)
+{
+        return r->only_isolated && !r->behind && (new_leader ? r->voice == VOICE_HEARD : !r->cut_off);
+}
+
 /* Does @id stay in the ISR under @leader? A draining follower leaves when it has stopped fetching (R11), or
  * at once when a new leader is written anyway (R15); but not one that is @needed. */
 static bool stays(const struct election_input *in, int32_t id, int32_t leader, bool new_leader, bool needed)
@@ -141,7 +147,7 @@ static bool stays(const struct election_input *in, int32_t id, int32_t leader, b
 
         if (id == leader)
                 return true;
-        if (!serves(r) || leaves(in, r, leader) || is_worse(in, r, leader))
+        if (!serves(r) || leaves(in, r, leader) || (is_worse(in, r, leader) && !keeps_copying(r, new_leader)))
                 return false;
         return !r->draining || (needed && r->assigned && !r->mute) || !(new_leader || r->stopped) ||
                recalls_under(in, r, leader);
@@ -187,7 +193,10 @@ static bool is_better_replacement(const struct election_replica *a, const struct
         if (a->rank != b->rank)
                 return a->rank < b->rank;
         /* A paused follower is still in the ISR, but lacks the latest records written with acks=1. */
-        return b->voice == VOICE_SILENT && a->voice != VOICE_SILENT;
+        if ((a->voice == VOICE_SILENT) != (b->voice == VOICE_SILENT))
+                return b->voice == VOICE_SILENT;
+        /* So does one that lagged, or could not reach the leader. */
+        return (b->behind || b->cut_off) && !a->behind && !a->cut_off;
 }
 
 /* Assignment order, so that leaders return where they were placed (KAFKA-3670). A bounced replica may have
@@ -259,6 +268,9 @@ static void decide_offline(const struct election_input *in, struct election_resu
 /* A pending move keeps its successor, unless that one lags and another has not been tried. */
 static bool is_better_successor(const struct election_replica *a, const struct election_replica *b)
 {
+        /* It lacks every record since its link broke, and no wait would bring them. */
+        if (a->cut_off != b->cut_off)
+                return b->cut_off;
         if (a->rank != b->rank)
                 return a->rank < b->rank;
         /* Writes with acks=1 wait for the successor, and a forced move loses what it lacks. */

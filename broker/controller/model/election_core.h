@@ -36,6 +36,7 @@ struct election_replica {
         bool recallable; /* draining, but its process stays until its stop is safe */
         bool copies;     /* outside the ISR, it is expected to catch up without a restart */
         bool behind;     /* in the last roll call, its leader did not see it copying */
+        bool cut_off;    /* its broker reports the leader as unreachable */
         bool has_waited; /* its broker's stop has waited for this partition, which still lacks replicas */
         bool stopped;    /* its StopReplica is acknowledged or given up on (R11) */
         bool mute;       /* draining, and will not fetch again: of no use in an ISR */
@@ -44,7 +45,8 @@ struct election_replica {
         /* It cannot serve this partition properly. It leads, and is in the ISR, only while no ISR member that
          * is not sick can lead, so a fault that all replicas share changes nothing. */
         bool sick;
-        bool unverified; /* since its broker crashed, so it may have damage that it has not found yet */
+        bool only_isolated; /* the exception: it stays in the ISR as a follower while it copies */
+        bool unverified;    /* since its broker crashed, so it may have damage that it has not found yet */
         enum leader_rank rank;
         enum health_state health; /* of its broker, which makes it sick only once that has stepped down */
         enum broker_voice voice;  /* nothing is handed over to one that has not been heard */

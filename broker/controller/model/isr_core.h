@@ -10,6 +10,7 @@ struct isr_member { /* what the controller knows of one broker that matters to t
         int32_t id;
         int64_t epoch;
         unsigned conditions; /* enum replica_condition */
+        bool only_isolated;  /* as in election_replica */
 };
 
 struct isr_current {

@@ -45,7 +45,7 @@ struct stop_verdict {
         bool spare_behind; /* or on one that its leader has not seen copying */
         int32_t spare;     /* that replica's broker */
         bool prolongs;     /* the partition lacks replicas, and may need this one when others return */
-        int32_t left;     /* members of the ISR without it */
+        int32_t left;      /* members of the ISR without it */
 };
 
 void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict *ret);
@@ -74,7 +74,7 @@ struct stop_check {
         int32_t delays, unclean, never_safe, unconfirmed; /* partitions of which that holds */
         int32_t awaited, spare_behind, prolongs;
         struct stop_check_item behind; /* the first of `spare_behind` */
-        int32_t settings_unknown; /* replicated partitions whose min.insync.replicas is not known */
+        int32_t settings_unknown;      /* replicated partitions whose min.insync.replicas is not known */
         struct stop_check_item *listed[N_STOP_RISKS]; /* the caller's memory, `max` each; NULL: no list */
         size_t n_listed[N_STOP_RISKS], max;
 };

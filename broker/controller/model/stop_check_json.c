@@ -72,11 +72,11 @@ json_t *stop_check_add_json(json_t *check, const struct stop_check *sum, const s
 
 json_t *stop_check_behind_text(const struct stop_check_item *i)
 {
-        return json_sprintf("%s-%d needs broker %d, which is in the ISR but is not keeping up with broker %d: "
-                            "wait, check the link between them, restart broker %d first if it is stuck, or "
-                            "use stepdown drain --force",
-                            i->topic, (int)i->partition, (int)i->verdict.spare, (int)i->leader,
-                            (int)i->verdict.spare);
+        return json_sprintf(
+                "%s-%d needs broker %d, which is in the ISR but is not keeping up with broker %d: "
+                "wait, check the link between them, restart broker %d first if it is stuck, or "
+                "use stepdown drain --force",
+                i->topic, (int)i->partition, (int)i->verdict.spare, (int)i->leader, (int)i->verdict.spare);
 }
 
 json_t *stop_check_summary_json(const struct stop_check *sum)
@@ -102,7 +102,8 @@ json_t *stop_check_summary_json(const struct stop_check *sum)
                         (void)json_array_append_new(list, item);
                 }
         }
-        (void)json_object_set_new(o, "waiting_for", json_integer(sum->gate + sum->unconfirmed + sum->spare_behind));
+        (void)json_object_set_new(o, "waiting_for",
+                                  json_integer(sum->gate + sum->unconfirmed + sum->spare_behind));
         (void)json_object_set_new(o, "list", list);
         return o;
 }

@@ -66,7 +66,7 @@ static void slowness_and_damage_give_up_nothing(void **state)
               100);
         assert_int_equal(h.state, HEALTH_DISK_SLOW);
         ticks(&h, (struct health_facts){PEER, .damaged_replicas = 5}, 100);
-        assert_false(h.stepped_down || h.yields_controller);
+        assert_false(h.stepped_down || h.candidacy == CANDIDACY_YIELDS);
 }
 
 static void one_slow_probe_is_no_slow_disk_and_one_fast_probe_is_no_recovery(void **state)
@@ -93,9 +93,9 @@ static void a_disk_fault_is_reported_first_and_steps_down_two_ticks_later(void *
 
                 ticks(&h, faults[i], 2);
                 assert_true(health_is_sick(h.state));
-                assert_false(h.stepped_down || h.yields_controller);
+                assert_false(h.stepped_down || h.candidacy == CANDIDACY_YIELDS);
                 ticks(&h, faults[i], 1);
-                assert_true(h.stepped_down && h.yields_controller);
+                assert_true(h.stepped_down && h.candidacy == CANDIDACY_YIELDS);
         }
 }
 
@@ -129,7 +129,7 @@ static void no_broker_steps_down_without_a_peer_that_can_serve(void **state)
                 ticks(&h, shared, 100);
                 ticks(&h, hung, 2); /* and recover earlier */
                 assert_true(health_is_hung(&h));
-                assert_false(h.stepped_down || h.yields_controller);
+                assert_false(h.stepped_down || h.candidacy == CANDIDACY_YIELDS);
                 health_step(&h, &sound, false);
                 assert_int_equal(h.state, HEALTH_HEALTHY);
         }
@@ -178,9 +178,9 @@ static void a_failed_directory_gives_up_only_the_controller_role(void **state)
 
         (void)state;
         ticks(&h, (struct health_facts){PEER, .disk_failed = true}, 100);
-        assert_true(h.yields_controller && !h.stepped_down);
+        assert_true(h.candidacy == CANDIDACY_YIELDS && !h.stepped_down);
         ticks(&h, (struct health_facts){.disk_failed = true, .best_peer = HEALTH_DISK_FAILED}, 1);
-        assert_false(h.yields_controller);
+        assert_int_equal(h.candidacy, CANDIDACY_FULL);
 }
 
 static void a_fault_during_the_recovery_period_restarts_it(void **state)
@@ -196,7 +196,7 @@ static void a_fault_during_the_recovery_period_restarts_it(void **state)
         assert_int_equal(h.state, HEALTH_DISK_FULL);
         assert_int_equal(recover(&h), 4);
         assert_int_equal(h.state, HEALTH_HEALTHY);
-        assert_false(h.yields_controller);
+        assert_int_equal(h.candidacy, CANDIDACY_FULL);
 }
 
 static void each_relapse_doubles_the_recovery_period_until_the_broker_has_been_stable(void **state)

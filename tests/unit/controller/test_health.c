@@ -25,7 +25,8 @@ static void report(int32_t sick, int64_t epoch)
 
         for (int32_t id = 1; id <= 3; id++)
                 if (c->nodes[id].controller)
-                        controller_on_health(c->nodes[id].controller, &member, sick > 0, id == sick);
+                        controller_on_health(c->nodes[id].controller, &member, sick > 0,
+                                             id == sick ? CANDIDACY_YIELDS : CANDIDACY_FULL);
 }
 
 static bool left_the_isr(void *broker)
