@@ -1,8 +1,10 @@
 """The sidecar, the gate and the commands before a fake Kafka whose in-sync replicas have different log ends."""
 
+import functools
 import itertools
 import json
 import subprocess
+import time
 import unittest
 
 import cluster as c
@@ -36,6 +38,12 @@ class LogEnds(unittest.TestCase):
     def test_followers_that_keep_up_with_steady_writes_are_caught_up(self):
         self.kafka.log_ends = dict.fromkeys((1, 2, 3), itertools.count().__next__)
         self.assertIsNone(self.cause(1))
+
+    def test_a_follower_that_fetches_in_batches_gets_the_time_of_one_fetch(self):
+        self.kafka.configs["3"] = {"replica.fetch.min.bytes": "65536", "replica.fetch.wait.max.ms": "20000"}
+        first_reading = functools.cache(time.monotonic)
+        self.kafka.log_ends[3] = lambda: 100 if first_reading() + 2 < time.monotonic() else 60
+        self.assertIsNone(self.cause(2))
 
     def test_a_forced_stop_counts_the_records(self):
         record = self.force()

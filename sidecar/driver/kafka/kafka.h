@@ -167,7 +167,7 @@ struct node_probe kafka_probe_controller(struct kafka *k, const struct own_node 
 /* The certificate that a new connection to @at gets. False if there is none. */
 bool kafka_read_certificate(struct kafka *k, const struct kafka_address *at, struct validity *ret);
 
-/* --- followers.c: which replicas are caught up. Each takes LAG_PATIENCE_MS if one is not. --- */
+/* --- followers.c: which replicas are caught up. Each takes copying_limit_ms() if one is not. --- */
 
 /* STEP_COMPARE. */
 int kafka_compare_logs(struct kafka *k) must_check;

@@ -175,17 +175,10 @@ static int drop_caught_up(const struct lag_source *from, struct lags *lags)
         return r;
 }
 
-int lag_measure(const struct lag_source *from, struct lags *lags)
+static int await_followers(const struct lag_source *from, int64_t until_ms, struct lags *lags)
 {
-        int64_t until_ms;
-        int r;
+        int r = 0;
 
-        for (size_t i = 0; i < lags->n; i++)
-                lags->items[i].leader_end = LAG_UNKNOWN;
-        r = lag_read(from, LAG_LEADER_END, lags);
-        until_ms = clock_mono_ms() + LAG_PATIENCE_MS;
-        if (r == 0)
-                r = drop_caught_up(from, lags);
         for (int64_t pause_ms = FIRST_PAUSE_MS; r == 0 && lags->n > 0; pause_ms *= 2) {
                 int64_t left_ms = until_ms - clock_mono_ms();
 
@@ -195,5 +188,24 @@ int lag_measure(const struct lag_source *from, struct lags *lags)
                 if (r == 0)
                         r = drop_caught_up(from, lags);
         }
+        return r;
+}
+
+int lag_measure(const struct lag_source *from, struct lags *lags)
+{
+        int64_t marked_ms;
+        int r;
+
+        for (size_t i = 0; i < lags->n; i++)
+                lags->items[i].leader_end = LAG_UNKNOWN;
+        r = lag_read(from, LAG_LEADER_END, lags);
+        marked_ms = clock_mono_ms();
+        if (r == 0)
+                r = drop_caught_up(from, lags);
+        if (r == 0)
+                r = await_followers(from, marked_ms + copying_limit_ms(COPYING_FETCH_WAIT_MS), lags);
+        if (r == 0 && lags->n > 0 && from->fetch_wait_ms)
+                r = await_followers(
+                        from, marked_ms + copying_limit_ms(from->fetch_wait_ms(lags, from->userdata)), lags);
         return r;
 }

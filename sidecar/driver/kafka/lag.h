@@ -16,6 +16,11 @@ struct lag_source {
         int64_t timeout_ms;         /* of one request */
         struct lag_broker *brokers; /* those that are worth a request; the port of one that fails becomes 0 */
         size_t n_brokers;
+        /* The longest time for which a fetch of the followers in @behind waits although there are records. It
+         * is called only when they have missed the limit of Kafka's default settings. NULL: that limit holds.
+         */
+        int64_t (*fetch_wait_ms)(const struct lags *behind, void *userdata);
+        void *userdata;
 };
 
 /* Reads one offset of each entry, from all brokers concurrently. It keeps its value if the request fails, and

@@ -4,17 +4,13 @@
  * high watermark, which stands still below min.insync.replicas, and keeps it for replica.lag.time.max.ms.
  * An election truncates whatever the new leader lacks.
  *
- * A follower is caught up if it reaches, within LAG_PATIENCE_MS, the log end that its leader has just
- * reported. A follower that keeps up with steady writes passes, and one with a backlog does not. No result is
- * kept for a later decision. */
+ * A follower is caught up if it passes the rule of stop/copying_core.h. No result is kept for a later
+ * decision. */
 #pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "stop/copying_core.h"
 
-#define LAG_PATIENCE_MS 1000
-#define LAG_UNKNOWN     INT64_C(-1)
+#define LAG_UNKNOWN COPYING_UNKNOWN
 /* As a follower: a replica outside the ISR. It may come to lead with no more than the high watermark. */
 #define LAG_OUTSIDER (-1)
 
@@ -53,7 +49,7 @@ static inline int64_t lag_records(const struct lag *l)
 
 static inline bool lag_is_caught_up(const struct lag *l)
 {
-        return lag_records(l) == 0;
+        return copying_has_reached(l->leader_end, l->follower_end);
 }
 
 /* For a follower that is behind: whether the leader may have appended more records since. */
