@@ -408,7 +408,7 @@ groups:
         annotations:
           summary: "{{ $value }} registered brokers do not respond to {{ $labels.instance }}"
           description: Check the network and the credentials of the inter-broker listener.
-          runbook: docs/operating/health.md#a-broker-is-isolated
+          runbook: docs/operating/health.md#a-link-is-broken
 
       - alert: StepdownDiskFull
         expr: stepdown_broker_health{state="disk_full"} == 1

@@ -35,11 +35,13 @@ class HealthCase(ClusterCase):
         self.cluster.wait_in_sync()
         return others
 
-    def wait_stepped_down(self, victim, state):
+    def wait_stepped_down(self, victim, state, copies=()):
+        """@copies: the numbers of the partitions in whose ISR the victim stays."""
         def moved():
             view = self.cluster.get("/v1/partitions")
             return view and view["controller"] != victim.id and all(
-                set(p["isr"]) == set(p["replicas"]) - {victim.id} for p in view["partition_list"])
+                set(p["isr"]) == set(p["replicas"]) - (set() if p["partition"] in copies else {victim.id})
+                for p in view["partition_list"])
 
         c.wait_for("the others have taken over", moved)
         self.assertEqual(self.health(victim), (state, True))
@@ -172,7 +174,7 @@ class Disks(HealthCase):
         def unreachable(*ids):
             return sum(self.cluster[i].metric("stepdown_unreachable_brokers") for i in ids)
 
-        victim = self.cluster[1]  # a single broken link is never blamed on the lowest ID
+        victim = self.cluster[1]
         before = victim.log.count("steps down")
         victim.freeze()
         self.addCleanup(victim.signal, signal.SIGCONT)
@@ -207,8 +209,9 @@ class Isolation(HealthCase):
         self.place_around("cut", victim)
         self.write("cut", 0)
         victim.proxy.set(SILENT)
-        self.wait_stepped_down(victim, "isolated")
+        self.wait_stepped_down(victim, "isolated", copies=[1])
         self.write("cut", 0)
+        self.write("cut", 1)
         with Link(victim) as link:
             c.wait_for("it has learned of its successor",
                        lambda: link.produce("cut", k.batch([b"x"]), acks=1)["error"] == t.NOT_LEADER)

@@ -215,6 +215,21 @@ static void each_relapse_doubles_the_recovery_period_until_the_broker_has_been_s
         assert_int_equal(recover(&h), 4);
 }
 
+static void one_broken_link_moves_only_the_controller_role(void **state)
+{
+        struct health h = {0};
+
+        (void)state;
+        ticks(&h, (struct health_facts){PEER, .isolation = ISOLATION_BYPASSED}, 1);
+        assert_int_equal(h.candidacy, CANDIDACY_FULL);
+        ticks(&h, (struct health_facts){PEER, .isolation = ISOLATION_BYPASSED}, 100);
+        assert_int_equal(h.candidacy, CANDIDACY_YIELDS);
+        assert_int_equal(h.state, HEALTH_HEALTHY);
+        ticks(&h, (struct health_facts){PEER, .isolation = ISOLATION_SPLIT}, 100);
+        assert_int_equal(h.candidacy, CANDIDACY_IN_TURNS);
+        assert_int_equal(h.state, HEALTH_HEALTHY);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -230,6 +245,7 @@ int main(void)
                 cmocka_unit_test(a_failed_directory_gives_up_only_the_controller_role),
                 cmocka_unit_test(a_fault_during_the_recovery_period_restarts_it),
                 cmocka_unit_test(each_relapse_doubles_the_recovery_period_until_the_broker_has_been_stable),
+                cmocka_unit_test(one_broken_link_moves_only_the_controller_role),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

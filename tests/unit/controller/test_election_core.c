@@ -14,7 +14,8 @@
 
 /* Notation of the table: a replica is its id and letters: '-' dead, 'd' draining, 's' stopped, 'b' bounced,
  * 'l' leaving, 'm' mute, 'i' sick, 'p' (of the first) to be preferred,
- * 'x' not assigned; "L<n>" leaders. Lists are separated by blanks. */
+ * 'o' only isolated, 'h' behind, 'c' cut off from the leader, 'x' not assigned; "L<n>" leaders. Lists are
+ * separated by blanks. */
 struct row {
         const char *name, *replicas, *isr;
         int32_t leader;
@@ -46,6 +47,12 @@ static int parse_replicas(const char *s, struct election_replica *ret)
                                 r->mute = true;
                         else if (*s == 'i')
                                 r->sick = true;
+                        else if (*s == 'o')
+                                r->sick = r->only_isolated = true;
+                        else if (*s == 'h')
+                                r->behind = true;
+                        else if (*s == 'c')
+                                r->cut_off = true;
                         else if (*s == 'l')
                                 r->leaving = true;
                         else if (*s == 'x')
@@ -126,6 +133,13 @@ static void check_row(const struct row *row, bool unclean, bool renew, bool has_
 }
 
 static const struct row clean[] = {
+        {"a drain passes over a follower that is behind", "1d 2h 3L9", "1 2 3", 1, ELECTION_DRAIN, 3, "2 3"},
+        {"an isolated leader passes over one that is cut off", "1o 2c 3L9", "1 2 3", 1, ELECTION_SICK, 3,
+         "1 2 3"},
+        {"so does the election after a crash", "1- 2c 3", "1 2 3", 1, ELECTION_OFFLINE, 3, "2 3"},
+        {"an isolated follower that copies stays", "1 2 3o", "1 2 3", 1, ELECTION_NONE, 1, "1 2 3"},
+        {"an isolated follower that is behind leaves", "1 2 3oh", "1 2 3", 1, ELECTION_SHRINK, 1, "1 2"},
+        {"an isolated follower that is cut off leaves", "1 2 3oc", "1 2 3", 1, ELECTION_SHRINK, 1, "1 2"},
         {"R24: nothing to do is nothing written", "1 2 3", "1 2 3", 1, ELECTION_NONE, 1, "1 2 3"},
         {"a dead replica outside the ISR is nothing", "1 2 3-", "1 2", 1, ELECTION_NONE, 1, "1 2"},
         {"a dead follower leaves the ISR", "1 2 3-", "1 2 3", 1, ELECTION_SHRINK, 1, "1 2"},

@@ -1,4 +1,4 @@
-/* When the stop of a broker that is outside an ISR waits. */
+/* When a stop waits although the ISR alone would not show that. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -98,6 +98,9 @@ static void it_waits_for_an_election_but_not_for_a_dead_leader(void **state)
         replicas[0].alive = false;
         replicas[2].alive = true;
         assert_int_equal(rule().decision, RULING_GO);
+        assert_int_equal(rule().gap, GAP_UNSAFE);
+        replicas[1].has_waited = true;
+        assert_int_equal(rule().decision, RULING_WAIT);
 }
 
 static void without_a_replica_to_spare_it_stops_unprotected(void **state)
@@ -109,6 +112,89 @@ static void without_a_replica_to_spare_it_stops_unprotected(void **state)
         assert_int_equal(rule().gap, GAP_TOO_FEW_REPLICAS);
 }
 
+static void given_a_full_isr(int32_t stopping)
+{
+        static const int32_t isr[] = {1, 2, 3};
+
+        given();
+        replicas[2].alive = true;
+        partition.state.isr = isr;
+        partition.state.n_isr = 3;
+        partition.broker_id = stopping;
+}
+
+static void a_follower_that_is_behind_is_no_spare_but_may_stop(void **state)
+{
+        (void)state;
+        for (int32_t id = 1; id <= 3; id++) {
+                given_a_full_isr(id);
+                replicas[2].behind = true;
+                assert_int_equal(rule().cause, id == 3 ? CAUSE_NONE : CAUSE_SPARE_BEHIND);
+                partition.min_isr = 1;
+                assert_int_equal(rule().cause, CAUSE_NONE);
+        }
+}
+
+static void a_leader_with_which_no_follower_keeps_up_may_begin_its_drain(void **state)
+{
+        (void)state;
+        given_a_full_isr(1);
+        replicas[1].behind = replicas[2].behind = true;
+        assert_int_equal(rule().decision, RULING_GO);
+}
+
+enum failure { NO_FAILURE, LAGS, LEAVES_ISR, STUCK, SILENT, HANGS, DIES, N_FAILURES };
+
+static void inflict(struct election_replica *r, enum failure f, int32_t *isr)
+{
+        struct election_input *s = &partition.state;
+        bool follows = r->id != s->leader;
+        int kept = 0;
+
+        r->behind |= f == LAGS && follows;
+        r->copies &= f != STUCK;
+        r->voice = f == SILENT ? VOICE_SILENT : r->voice;
+        r->health = f == HANGS ? HEALTH_DISK_HUNG : r->health;
+        r->alive &= f != DIES || r->id == partition.broker_id;
+        for (int i = 0; i < s->n_isr; i++)
+                if (isr[i] != r->id || !follows || (f != LEAVES_ISR && r->alive))
+                        isr[kept++] = isr[i];
+        s->n_isr = kept;
+}
+
+/* Every state of three replicas in which a stop waits, followed by every failure of one of them. */
+static void a_further_failure_never_makes_a_waiting_stop_protected(void **state)
+{
+        static int32_t isr[3];
+        int waits = 0;
+
+        (void)state;
+        for (int all = 0; all < 3 * 2 * 3 * N_FAILURES * N_FAILURES * N_FAILURES * N_FAILURES; all++) {
+                int rest = all / 6;
+                struct stop_verdict v;
+
+                given_a_full_isr(all % 3 + 1);
+                partition.min_isr = all / 3 % 2 + 1;
+                partition.state.isr = isr;
+                for (int i = 0; i < 3; i++)
+                        isr[i] = i + 1;
+                for (int i = 0; i < 3; i++, rest /= N_FAILURES)
+                        inflict(&replicas[i], (enum failure)(rest % N_FAILURES), isr);
+                if (rule().decision != RULING_WAIT)
+                        continue;
+                waits++;
+                replicas[all % 3].has_waited = true;
+                inflict(&replicas[rest % 3], (enum failure)(rest / 3), isr);
+                stop_check_judge(&partition, &v);
+                /* Such a leader only begins its drain, and is judged again as a follower. */
+                if (v.leads && v.left >= partition.min_isr)
+                        continue;
+                if (rule().gap == GAP_NONE)
+                        fail_msg("case %d is protected", all);
+        }
+        assert_true(waits > 1000);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -118,6 +204,9 @@ int main(void)
                 cmocka_unit_test(of_two_that_catch_up_the_second_may_stop_once_the_first_has_joined),
                 cmocka_unit_test(it_waits_for_an_election_but_not_for_a_dead_leader),
                 cmocka_unit_test(without_a_replica_to_spare_it_stops_unprotected),
+                cmocka_unit_test(a_follower_that_is_behind_is_no_spare_but_may_stop),
+                cmocka_unit_test(a_leader_with_which_no_follower_keeps_up_may_begin_its_drain),
+                cmocka_unit_test(a_further_failure_never_makes_a_waiting_stop_protected),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

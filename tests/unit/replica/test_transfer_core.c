@@ -132,10 +132,23 @@ static void only_the_announced_successor_of_a_sealed_transfer_lacks_nothing(void
         assert_int_equal(transfer_abandoned(&f->transfer, &f->leader, SUCCESSOR_UNKNOWN), 51);
 }
 
+static void a_successor_that_has_every_record_must_still_fetch_after_a_roll_call(void **state)
+{
+        struct fixture *f = *state;
+
+        f->replicas[1].leo = 100;
+        f->replicas[1].sighting.owes_fetch = true;
+        assert_false(poll_for(f, 2, 1).ready);
+        f->replicas[1].sighting.owes_fetch = false;
+        assert_true(poll_for(f, 2, 2).ready);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup(only_the_announced_successor_of_a_sealed_transfer_lacks_nothing,
+                                       set_up),
+                cmocka_unit_test_setup(a_successor_that_has_every_record_must_still_fetch_after_a_roll_call,
                                        set_up),
                 fixture_test(acks_do_not_wait_outside_a_transfer),
                 fixture_test(a_lagging_successor_slows_writes_but_does_not_stop_them),

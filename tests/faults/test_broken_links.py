@@ -1,0 +1,60 @@
+"""One broken link replaces no leader, and a leader that is isolated hands its records over if it can."""
+
+import ctypes
+import unittest
+
+import cluster as c
+import kafka_wire as k
+import network
+from harness import PATIENT, ClusterCase
+from host_cluster import CLONE_NEWNET
+from kafka_link import Link
+
+
+def setUpModule():
+    if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
+        raise unittest.SkipTest("cannot create a network namespace: run as root")
+
+
+class BrokenLinks(ClusterCase):
+    cluster_class = network.NamespacedCluster
+    sidecars = False
+    config = {**PATIENT, "broker.health.timeout.ms": 4000, "replica.lag.time.max.ms": 6000}
+
+    def setUp(self):
+        self.start_stopped()
+        c.wait_for("every link works", lambda: not any(
+            b.metric("stepdown_unreachable_brokers") or b.metric("stepdown_broker_stepped_down")
+            for b in self.cluster.brokers))
+        self.topic = self.id().rpartition(".")[2]
+        self.controller = self.cluster.controller()
+        self.leader, self.third = (b for b in self.cluster.brokers if b is not self.controller)
+
+    def create(self, *rows, min_isr=2):
+        self.place(self.topic, [[b.id for b in row] for row in rows], min_isr)
+        for partition, row in enumerate(rows):
+            self.write(row[0], partition)
+
+    def write(self, broker, partition=0, acks=-1):
+        with Link(broker, 120) as link:
+            c.wait_for(f"broker {broker.id} acknowledges a write",
+                       lambda: link.produce(self.topic, k.batch(), acks=acks, partition=partition)["error"] == 0, 120)
+
+    def test_the_controller_role_moves_off_a_broken_link(self):
+        self.create([self.leader, self.controller, self.third])
+        with network.blocking([(self.leader, self.controller), (self.controller, self.leader)]):
+            self.write(self.leader)
+            self.assertIs(self.cluster.controller(), self.third)
+
+    def test_without_a_third_broker_both_ends_get_to_shrink_their_isrs(self):
+        self.create([self.leader, self.controller], [self.controller, self.leader], min_isr=1)
+        self.third.kill(missed=True)
+        with network.blocking([(self.leader, self.controller), (self.controller, self.leader)]):
+            self.write(self.controller, 1)
+            self.write(self.leader, 0)
+
+    def test_an_isolated_leader_is_replaced_by_the_follower_that_could_copy(self):
+        self.create(*[[self.leader, self.third, self.controller]] * 2)
+        with network.blocking([(self.third, self.leader), (self.leader, self.controller)]):
+            c.wait_for("it steps down", lambda: not self.leaders(self.leader.id, self.topic))
+            self.assertEqual(len(self.leaders(self.controller.id, self.topic)), 2)

@@ -1,0 +1,89 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "replica/sighting_core.h"
+#include "stop/copying_core.h"
+
+static struct sighting seen;
+
+static bool is_behind(int64_t roll_call, int64_t now_ms, int64_t leader_end, int64_t follower_end)
+{
+        return sighting_update(&seen, &(struct sighting_poll){roll_call, 1000, now_ms}, leader_end,
+                               follower_end);
+}
+
+static void given_a_mark_at(int64_t offset)
+{
+        seen = (struct sighting){0};
+        assert_false(is_behind(1, 0, offset, offset));
+        assert_int_equal(seen.passed, 0);
+}
+
+static void an_idle_follower_passes_only_with_a_new_fetch(void **state)
+{
+        (void)state;
+        given_a_mark_at(10);
+        assert_false(is_behind(1, 1000, 10, 10));
+        assert_int_equal(seen.passed, 0);
+        assert_true(is_behind(1, 1001, 10, 10));
+        given_a_mark_at(10);
+        seen.owes_fetch = false;
+        assert_false(is_behind(1, 5, 10, 10));
+        assert_int_equal(seen.passed, 1);
+}
+
+static void neither_writes_nor_later_roll_calls_move_the_mark(void **state)
+{
+        (void)state;
+        given_a_mark_at(10);
+        seen.owes_fetch = false;
+        assert_false(is_behind(2, 5, 50, 9));
+        assert_false(is_behind(3, 9, 90, 10));
+        assert_int_equal(seen.passed, 1);
+        assert_int_equal(seen.mark, 90);
+}
+
+static void a_stuck_follower_is_behind_in_later_roll_calls_without_a_wait(void **state)
+{
+        (void)state;
+        given_a_mark_at(10);
+        seen.owes_fetch = false;
+        assert_true(is_behind(2, 5000, 10, 9));
+}
+
+static void a_late_follower_has_to_reach_a_new_mark(void **state)
+{
+        (void)state;
+        given_a_mark_at(10);
+        seen.owes_fetch = false;
+        assert_false(is_behind(1, 5000, 90, 10));
+        assert_int_equal(seen.passed, 0);
+        seen.owes_fetch = false;
+        assert_false(is_behind(1, 5100, 99, 90));
+        assert_int_equal(seen.passed, 1);
+}
+
+static void the_limit_outlasts_a_fetch_that_waits(void **state)
+{
+        (void)state;
+        assert_int_equal(copying_limit_ms(1), 1000);
+        assert_int_equal(copying_limit_ms(500), 1000);
+        assert_int_equal(copying_limit_ms(2000), 2500);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(an_idle_follower_passes_only_with_a_new_fetch),
+                cmocka_unit_test(neither_writes_nor_later_roll_calls_move_the_mark),
+                cmocka_unit_test(a_stuck_follower_is_behind_in_later_roll_calls_without_a_wait),
+                cmocka_unit_test(a_late_follower_has_to_reach_a_new_mark),
+                cmocka_unit_test(the_limit_outlasts_a_fetch_that_waits),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
