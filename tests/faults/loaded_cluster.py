@@ -7,6 +7,7 @@ import time
 import cluster as c
 from controller_history import History
 from judge import Placement, is_writable
+from stop_outcome import is_protected
 from workloads import MIN_ISR
 
 POLL_S = 0.1
@@ -51,6 +52,7 @@ class LoadedCluster:
         require(verdict in verdicts and r.returncode == 0,
                 f"the drain of broker {broker.id} returned {verdict} with status {r.returncode}, "
                 f"expected {' or '.join(verdicts)}: {(r.stdout + r.stderr)[-500:]}")
+        require(is_protected(record, verdicts), f"the drain of broker {broker.id} is unprotected: {record}")
         if verdict == "drained":
             self.check_drained(broker, others_stay="cluster-stop" not in verdicts)
         self.verdicts.append(verdict)
