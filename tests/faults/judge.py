@@ -184,7 +184,8 @@ def cause_of_loss(h: History, write: Write) -> Span | None:
         return own_stop
     # A successor may have received the record and then failed. It cannot have if the first leader failed before.
     handed_over_by = min((f.began for f in failures if f.broker == write.broker), default=math.inf)
-    for other in failures + [s for s in stops if not s.is_protected]:
+    is_reported = own_stop and own_stop.record.get("records_at_risk")  # then the successor's stop need not count it
+    for other in failures + [s for s in stops if not s.is_protected and not is_reported]:
         if other.broker != write.broker and has_led(h, other.broker, write.partition, write.sent,
                                                     min(other.ended, handed_over_by)):
             return other

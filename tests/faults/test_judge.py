@@ -65,6 +65,7 @@ class Records(Case):
     def test_a_successor_does_not_answer_for_records_whose_transfer_is_unknown(self):
         successor, views = stop(unprotected(0), broker=2), [view(14, leader=2)]
         self.expect(stops=[stop(unprotected()), successor], views=views)
+        self.expect(stops=[stop(unprotected(2)), successor], views=views)
         self.expect("understated-risk", stops=[stop(), successor], views=views)
 
     def test_a_report_covers_only_its_own_broker(self):
