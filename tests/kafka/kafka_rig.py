@@ -4,7 +4,6 @@ STEPDOWN_KAFKA=3.9 selects ZooKeeper mode. STEPDOWN_BARE=1 runs without sidecars
 """
 
 import contextlib
-import json
 import os
 import signal
 import tempfile
@@ -160,7 +159,8 @@ class KafkaRig(NamespacedRig):
         return False
 
     def drain_history(self):
-        return [] if IS_BARE else json.loads(self.cluster.ask("drains", "--json").stdout)["drains"]
+        """Kafka's has no gaps, so it does not say whether a stop was protected."""
+        return []
 
     def wait_listing(self, what, brokers, condition):
         def agreed():
