@@ -67,20 +67,21 @@ class Sickness(Faults):
         self.note(f"broker {broker.id}, controller {self.cluster.controller().id}")
         return broker
 
-    def expect_stepped_down(self, victim, state):
-        """Clients continue without the victim, and no verdict counts on it."""
+    def expect_stepped_down(self, victim, state, copies=()):
+        """Clients continue without the victim as a leader. It stays in the ISRs of the partitions that it @copies."""
 
-        def out_of_every_isr():
+        def has_stepped_down():
             view = self.cluster.get("/v1/partitions")
             return view and view["controller"] != victim.id and all(
-                victim.id not in p["isr"] and len(p["isr"]) >= MIN_ISR for p in view["partition_list"])
+                p["leader"] != victim.id and (victim.id in p["isr"]) == ((p["topic"], p["partition"]) in copies)
+                and len(p["isr"]) >= MIN_ISR for p in view["partition_list"])
 
-        c.wait_for(f"broker {victim.id} steps down", out_of_every_isr, 60, POLL_S)
+        c.wait_for(f"broker {victim.id} steps down", has_stepped_down, 60, POLL_S)
         self.loaded.expect_progress()
         health = c.wait_for("its health is known", lambda: self.cluster.get(f"/v1/brokers/{victim.id}"))["health"]
         require(health["state"] == state, f"broker {victim.id} is {state}, but is reported as {health}")
         for broker in self.cluster.brokers:
-            self.check_verdict(broker, victim)
+            self.check_verdict(broker, victim, copies)
 
     def expect_new_topic_led(self):
         """A topic that is created in ZooKeeper waits for log reports, which a sick replica may never send."""
@@ -93,12 +94,13 @@ class Sickness(Faults):
         c.wait_for(f"{topic} has a leader", lambda: (p := self.cluster.partitions(topic)) and not p[0]["offline"],
                    60, POLL_S)
 
-    def check_verdict(self, broker, victim):
+    def check_verdict(self, broker, victim, copies):
         """Compare `stepdown check` with ZooKeeper's transaction log."""
         r = self.cluster.client("check", broker.id, "--endpoints", self.cluster.endpoints())
         require(r.returncode == 0 or broker is not victim, f"the sick broker's own stop is held up: {r.stdout}")
+        gone = {broker.id} if copies else {broker.id, victim.id}
         for path, state in History(self.cluster).states.items():
-            harmless = broker.id not in state["isr"] or len(set(state["isr"]) - {broker.id, victim.id}) >= MIN_ISR
+            harmless = broker.id not in state["isr"] or len(set(state["isr"]) - gone) >= MIN_ISR
             require(r.returncode != 0 or harmless, f"the stop of broker {broker.id} is called safe: {path} is {state}")
         self.loaded.verdicts.append("safe" if r.returncode == 0 else "unsafe")
 
@@ -142,7 +144,10 @@ class Sickness(Faults):
         """ZooKeeper and the clients still reach the broker."""
         broker = self.choose_role(role)
         peers = [b for b in self.cluster.brokers if b is not broker]
+        # It can still fetch from the leaders that it knows, but the controller cannot notify it of new ones.
+        followed = {(p["topic"], p["partition"]) for p in c.wait_for("they are listed", self.cluster.partitions)
+                    if broker.id in p["isr"] and p["leader"] != broker.id}
         with {"its-packets": lambda: network.dropping([(broker, peer.host) for peer in peers]),
               "connections-to-it": lambda: network.blocking([(peer, broker) for peer in peers]),
               "its-connections": lambda: network.blocking([(broker, peer) for peer in peers])}[drop]():
-            self.expect_stepped_down(broker, "isolated")
+            self.expect_stepped_down(broker, "isolated", followed if drop == "connections-to-it" else ())
