@@ -14,6 +14,14 @@ PAIRS = len(STATES) * len(EVENTS)
 FEW = ("roll:healthy:none:1", "stop:behind:expire-controller:1", "drain:catching-up:crash-other:1",
        "drain:healthy:expire-this:1", "shutdown:healthy:crash-other:1", "stop:dead:expire-this:1",
        "stop:behind:none:1", "stop:behind:crash-this:1", "two-stops:healthy:none:1")
+# Release 0.6.0 fails each of these.
+REGRESSIONS = (
+    "demote:stuck:none:1",  # it elects the follower that could not copy
+    "stop:returning:none:1",  # it removes a sound replica from the ISRs
+    "stop:lagging:none:1", "stop:cut-off:none:5",  # a stop counts on a follower that is about to leave the ISRs
+    "stop:queued:expire-this:3",  # the history omits lost records
+    "sigterm:leads-nothing:zookeeper-down:1",  # the broker's own record omits an outage
+)
 
 
 class Plans(unittest.TestCase):
@@ -44,7 +52,7 @@ class Runs(unittest.TestCase):
         return output
 
     def test_a_few_cases(self):
-        self.assertRegex(self.cross(len(FEW), *FEW), r" forwarded=[1-9]")
+        self.assertRegex(self.cross(len(FEW + REGRESSIONS), *FEW, *REGRESSIONS), r" forwarded=[1-9]")
 
     def test_every_pair(self):
         self.cross(PAIRS, "--pairs")
