@@ -75,7 +75,7 @@ class Crossing:
         self.event_over, self.repairing = threading.Event(), threading.Event()
         self.undo, self.retired, self.missed = [], set(), False
         self.brokers = self.console = self.clients = self.this = self.other = self.third = None
-        self.stalls, self.stale_producer = StallWatch(directory, rig.pids), None
+        self.stalls, self.stale_producer = StallWatch(directory, rig.pids, rig.ping_zookeeper), None
 
     def choose(self, question, options):
         """Each choice depends only on the case, not on the order in which threads make them."""
@@ -96,14 +96,14 @@ class Crossing:
         if status:
             raise c.ClusterError(f"stepdown {arguments[0]} failed: {output}")
 
-    def is_in_sync(self, since):
+    def is_in_sync(self, since, apart_from):
         view = self.history.views[-1]
-        return view.time > since and all(set(p.isr) == set(p.replicas) for p in view.partitions.values())
+        return view.time > since and all({*p.isr, apart_from} >= set(p.replicas) for p in view.partitions.values())
 
-    def wait_whole(self):
+    def wait_whole(self, apart_from=None):
         began = now()
         self.settle("every replica is in sync", lambda: self.history.down(now()) <= self.retired
-                    and self.history.written(began) == self.clients.partitions and self.is_in_sync(began))
+                    and self.history.written(began) == self.clients.partitions and self.is_in_sync(began, apart_from))
 
     def cast(self):
         """`this` is the subject of the operation, `other` that of an event, and `third` that of the state."""
@@ -254,7 +254,7 @@ class Crossing:
         status, _ = self.console.run(broker, *arguments)
         if status:
             self.console.watch(LIMIT_S, self.repairing.is_set)
-            self.wait_whole()
+            self.wait_whole(broker.id if arguments[0] == "drain" else None)  # a drain outlasts its failed command
             status, _ = self.console.run(broker, *self.console.repetition(arguments), is_way_out=True)
         return status == 0
 

@@ -334,6 +334,7 @@ def has_staged_reason(h: History, stop: Stop) -> bool:
     """Whether the test has done something that this stop could not wait out."""
     began = min(stop.began, stop.drain_began) - STALL_S
     if not stop.has_hook or brokers_at(h.shutdowns, stop.began):  # these wait only for seconds
+        began = min([began, *(s.began for s in h.shutdowns if s.covers(stop.began))])  # from the declaration
         others = [s for s in h.absences + h.drains if s.broker != stop.broker]
         return not h.is_healthy and bool(during(h.failures + h.slowdowns + others, began, stop.ended))
     # The way out of one stop also takes the drain slot from another.

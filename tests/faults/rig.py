@@ -4,6 +4,7 @@ A rig's brokers have the members of cluster.Broker that concern processes, and a
 """
 
 import contextlib
+from pathlib import Path
 
 import cluster as c
 import network
@@ -16,6 +17,12 @@ SESSION_S = 6
 BROKER_CONFIG = {"zookeeper.session.timeout.ms": SESSION_S * 1000, "min.insync.replicas": 2,
                  "replica.fetch.max.bytes": 20000}
 SIDECAR_CONFIG = {"deadline.policy": "block", "shutdown.detect": False, "broker.unit": ""}
+
+
+def prioritize(server):
+    """Among hundreds of busy sessions, ZooKeeper would get too little CPU time to serve them. This needs root."""
+    with contextlib.suppress(OSError):
+        Path(f"/proc/{server.process.pid}/autogroup").write_text("-12")
 
 
 class ChrootedCluster(network.NamespacedCluster):
@@ -70,9 +77,13 @@ class NamespacedRig:
         """The processes whose stall disturbs a run."""
         return [broker.process.pid for broker in self.brokers]
 
+    def ping_zookeeper(self):
+        """Returns when a write has completed, or if the rig has no running ZooKeeper to ask."""
+
 
 class Rig(NamespacedRig):
     config = BROKER_CONFIG
+    is_zookeeper_down = False
     patience_s = 45  # longer than any timer that a sound cluster waits for
     has_handover = True  # without one, an election can lose acks=1 records in flight, so only bursts use that
 
@@ -83,6 +94,8 @@ class Rig(NamespacedRig):
         ensemble = Ensemble(directory, build)
         try:
             ensemble.start_zookeeper()
+            for server in ensemble.servers:
+                prioritize(server)
             yield {server.address: server.process.pid for server in ensemble.servers}
         finally:
             ensemble.stop_zookeeper()
@@ -102,6 +115,7 @@ class Rig(NamespacedRig):
 
     def start_own_zookeeper(self):
         self.own_zookeeper.start()
+        prioritize(self.own_zookeeper)
         self.zookeeper_pids = [self.own_zookeeper.process.pid]
         c.wait_for("ZooKeeper serves", self.own_zookeeper.mode, interval=0.3)
 
@@ -112,6 +126,11 @@ class Rig(NamespacedRig):
 
     def pids(self):
         return super().pids() + self.zookeeper_pids
+
+    def ping_zookeeper(self):
+        if not self.is_zookeeper_down:
+            with contextlib.suppress(OSError, EOFError), ZooKeeperClient(self.cluster.servers[0], 10):
+                pass  # a new session is a write
 
     def close(self):
         self.cluster.down()
@@ -151,8 +170,10 @@ class Rig(NamespacedRig):
 
     @contextlib.contextmanager
     def without_zookeeper(self):
+        self.is_zookeeper_down = True
         self.own_zookeeper.kill()
         yield
         self.start_own_zookeeper()
+        self.is_zookeeper_down = False
         c.wait_for("the brokers have sessions again", lambda: all(
             (b.try_get("/v1/broker") or {}).get("lease_valid") for b in self.brokers if b.running()), interval=0.3)

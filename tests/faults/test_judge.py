@@ -228,10 +228,11 @@ class Results(Case):
         self.expect(stops=stops, failures=[Span(1, 1, 2)], commands=[Command(1, 0, 3, "drain", 0)])
 
     def test_sigterm_and_a_shutdown_need_something_to_wait_for(self):
-        for has_hook, shutdowns in ((False, []), (True, [Span(None, 0)])):
+        for has_hook, shutdowns in ((False, []), (True, [Span(None, 3)])):
             stops = [stop(unprotected(), forced=math.inf, has_hook=has_hook)]
             self.expect("needless-risk", stops=stops, shutdowns=shutdowns, slowdowns=[Span(None, 0, 2)])
             self.expect(stops=stops, shutdowns=shutdowns, slowdowns=[Span(None, 0)])
+        self.expect(stops=stops, shutdowns=shutdowns, slowdowns=[Span(None, 0, 4)])
 
     def test_a_roll_fails_after_an_unprotected_stop(self):
         self.expect("silent-roll", stops=[stop(unprotected())], commands=[Command(1, 0, 30, "roll", 0)])

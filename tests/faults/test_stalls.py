@@ -2,6 +2,7 @@
 
 import subprocess
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
@@ -9,7 +10,7 @@ import cluster as c
 from cross_command import outcome_of
 from ensemble import paused
 from judge import Finding
-from stalls import StallWatch, is_suspended
+from stalls import DISTURBS_S, StallWatch, is_suspended
 
 
 class Stalls(unittest.TestCase):
@@ -17,9 +18,14 @@ class Stalls(unittest.TestCase):
         directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
         with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as p:
             self.assertFalse(is_suspended(p.pid))
-            with StallWatch(directory, lambda: [p.pid]) as watch, paused(p.pid):
+            with StallWatch(directory, lambda: [p.pid], lambda: None) as watch, paused(p.pid):
                 c.wait_for("the stall is reported", lambda: f"process {p.pid} " in (watch.disturbance or ""))
         self.assertFalse(is_suspended(p.pid))
+
+    def test_a_slow_zookeeper_disturbs_the_run(self):
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        with StallWatch(directory, list, lambda: time.sleep(DISTURBS_S)) as watch:
+            c.wait_for("the stall is reported", lambda: watch.disturbance)
 
     def test_a_disturbed_run_fails_only_for_what_no_stall_explains(self):
         for rules, quiet, disturbed in (([], "ok", "DISTURBED"), (["false-alarm"], "FAILED", "DISTURBED"),
