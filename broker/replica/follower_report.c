@@ -27,6 +27,10 @@ static int add_partition(struct partition *p, struct tally *t)
 {
         int r = 0;
 
+        /* A follower holds the lock while it writes, and a slow write must not silence the whole broker. Only
+         * this thread makes a replica the leader. */
+        if (__atomic_load_n(&p->role, __ATOMIC_RELAXED) != REPLICA_LEADER)
+                return 0;
         pthread_mutex_lock(&p->lock);
         for (int32_t i = 0; r == 0 && p->role == REPLICA_LEADER && i < p->leader.n_replicas; i++) {
                 struct leader_replica *f = &p->leader.replicas[i];

@@ -63,7 +63,7 @@ void partition_set_role(struct partition *p, enum replica_role role)
         enum replica_role old = p->role;
 
         assert(roles[old].next[role]);
-        p->role = role;
+        __atomic_store_n(&p->role, role, __ATOMIC_RELAXED); /* follower_report.c reads it without the lock */
         partition_changed(p);
         if (role == REPLICA_LEADER && old != REPLICA_LEADER) {
                 p->term++;

@@ -100,6 +100,7 @@ class Spares(SuccessorCase):
             epoch = zk.get("/controller_epoch")
             zk.delete("/controller")
             c.wait_for("there is a new controller", lambda: zk.get("/controller_epoch") != epoch)
+        self.cluster.controller()
         self.assertEqual(self.drain(SUCCESSOR)[0], 429)
 
 

@@ -44,7 +44,7 @@ class BrokenLinks(ClusterCase):
         self.create([self.leader, self.controller, self.third])
         with network.blocking([(self.leader, self.controller), (self.controller, self.leader)]):
             self.write(self.leader)
-            self.assertIs(self.cluster.controller(), self.third)
+            c.wait_for("the third broker is the controller", lambda: self.cluster.controller() is self.third)
 
     def test_without_a_third_broker_both_ends_get_to_shrink_their_isrs(self):
         self.create([self.leader, self.controller], [self.controller, self.leader], min_isr=1)

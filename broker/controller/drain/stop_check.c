@@ -45,6 +45,10 @@ void stop_check_note_waits(struct controller *c, int32_t broker_id, const struct
 
         if (!b->has_waited && sum->gate + sum->unconfirmed + sum->spare_behind == 0)
                 return;
+        /* Every drain begins with a moment in which no spare has responded yet. That is no wait. */
+        map_for_each (struct ctx_broker, other, c->ctx.brokers)
+                if (b->drain && other->alive && other->voice == VOICE_ASKED)
+                        return;
         b->has_waited = false;
         b->waited_ms = loop_now_ms(c->loop);
         for (size_t i = 0; i < b->n_hosted; i++) {
