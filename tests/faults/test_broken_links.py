@@ -58,3 +58,11 @@ class BrokenLinks(ClusterCase):
         with network.blocking([(self.third, self.leader), (self.leader, self.controller)]):
             c.wait_for("it steps down", lambda: not self.leaders(self.leader.id, self.topic))
             self.assertEqual(len(self.leaders(self.controller.id, self.topic)), 2)
+
+    def test_a_drain_moves_no_leader_onto_a_broken_link_that_it_needs(self):
+        self.create([self.controller, self.leader, self.third])
+        self.addCleanup(self.undo, self.controller.id)
+        with network.blocking([(self.leader, self.third), (self.third, self.leader)]):
+            check = f"/v1/brokers/{self.controller.id}/check"
+            c.wait_for("the check knows", lambda: (self.cluster.get(check) or {}).get("ruling_cause") == "spare_behind")
+            self.assertEqual(self.drain(self.controller.id)[0], 429)

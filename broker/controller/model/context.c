@@ -608,8 +608,7 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         .recallable = s->broker->drain && !s->broker->released,
                         .copies = !s->broker->stuck,
                         .behind = s->behind && s->broker_id != p->leader,
-                        .cut_off =
-                                ids_contain(s->broker->unreachable.ids, s->broker->unreachable.n, p->leader),
+                        .unreachable = &s->broker->unreachable,
                         .only_isolated = ctx_slot_is_only_isolated(s),
                         .has_waited = s->has_waited,
                         .bounced = s->bounced,

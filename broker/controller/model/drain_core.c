@@ -30,7 +30,7 @@ static const struct {
                 {"single_replica", "the partition has a single replica and goes offline with its broker"},
         [DRAIN_REASON_SUCCESSOR_LAGS] =
                 {"successor_catching_up",
-                 "the next leader is still copying records written with acks=0 or acks=1"},
+                 "the next leader is still copying records written with acks=0 or acks=1, or does not fetch"},
         [DRAIN_REASON_LEADER_SILENT] =
                 {"leader_does_not_answer",
                  "the broker is not responding to the controller, but may still acknowledge writes; "

@@ -74,6 +74,11 @@ static bool is_worse(const struct election_input *in, const struct election_repl
         return r->sick && !(l && l->sick);
 }
 
+static bool fails_to_copy(const struct election_replica *r, int32_t leader)
+{
+        return r->id != leader && (r->behind || election_is_cut_off(r, leader));
+}
+
 struct isr_count {
         int32_t replicas, with, without; /* the last two are ISR members, with and without those that drain */
 };
@@ -92,7 +97,7 @@ static struct isr_count count_isr(const struct election_input *in, int32_t leade
                         continue;
                 n.with += !r->draining || !r->mute;
                 /* A frozen, dead or lagging broker is about to leave the ISR. */
-                n.without += !r->draining && r->voice != VOICE_SILENT && (!r->behind || r->id == leader);
+                n.without += !r->draining && r->voice != VOICE_SILENT && !fails_to_copy(r, leader);
         }
         return n;
 }
@@ -134,9 +139,18 @@ bool election_needs_draining(const struct election_input *in)
 }
 
 /* An isolated broker may still reach this leader. It learns of a new one only if it hears the controller. */
-static bool keeps_copying(const struct election_replica *r, bool new_leader)
+static bool keeps_copying(const struct election_replica *r, int32_t leader, bool new_leader)
 {
-        return r->only_isolated && !r->behind && (new_leader ? r->voice == VOICE_HEARD : !r->cut_off);
+        return r->only_isolated && !fails_to_copy(r, leader) && (!new_leader || r->voice == VOICE_HEARD);
+}
+
+/* @r would hold up acks=all until @successor removes it. Only a drain has proof that the successor is alive,
+ * and so that the link is at fault. */
+static bool would_stall(const struct election_input *in, const struct election_replica *r, int32_t successor)
+{
+        const struct election_replica *old = find(in, in->leader);
+
+        return successor != in->leader && serves(old) && old->draining && election_is_cut_off(r, successor);
 }
 
 /* Does @id stay in the ISR under @leader? A draining follower leaves when it has stopped fetching (R11), or
@@ -147,7 +161,8 @@ static bool stays(const struct election_input *in, int32_t id, int32_t leader, b
 
         if (id == leader)
                 return true;
-        if (!serves(r) || leaves(in, r, leader) || (is_worse(in, r, leader) && !keeps_copying(r, new_leader)))
+        if (!serves(r) || leaves(in, r, leader) ||
+            (is_worse(in, r, leader) && !keeps_copying(r, leader, new_leader)) || would_stall(in, r, leader))
                 return false;
         return !r->draining || (needed && r->assigned && !r->mute) || !(new_leader || r->stopped) ||
                recalls_under(in, r, leader);
@@ -188,7 +203,8 @@ static void decide_new(const struct election_input *in, struct election_result *
         ret->leader_epoch = 0;
 }
 
-static bool is_better_replacement(const struct election_replica *a, const struct election_replica *b)
+static bool is_better_replacement(const struct election_replica *a, const struct election_replica *b,
+                                  int32_t leader)
 {
         if (a->rank != b->rank)
                 return a->rank < b->rank;
@@ -196,7 +212,7 @@ static bool is_better_replacement(const struct election_replica *a, const struct
         if ((a->voice == VOICE_SILENT) != (b->voice == VOICE_SILENT))
                 return b->voice == VOICE_SILENT;
         /* So does one that lagged, or could not reach the leader. */
-        return (b->behind || b->cut_off) && !a->behind && !a->cut_off;
+        return fails_to_copy(b, leader) && !fails_to_copy(a, leader);
 }
 
 /* Assignment order, so that leaders return where they were placed (KAFKA-3670). A bounced replica may have
@@ -210,7 +226,7 @@ static const struct election_replica *offline_candidate(const struct election_in
                         const struct election_replica *r = &in->replicas[i];
 
                         if (is_candidate(in, r, USE_LEADS, with_leaving ? IS_SICK | IS_LEAVING : IS_SICK) &&
-                            r->sick == sick && (!best || is_better_replacement(r, best)))
+                            r->sick == sick && (!best || is_better_replacement(r, best, in->leader)))
                                 best = r;
                 }
         return best;
@@ -266,11 +282,12 @@ static void decide_offline(const struct election_input *in, struct election_resu
 }
 
 /* A pending move keeps its successor, unless that one lags and another has not been tried. */
-static bool is_better_successor(const struct election_replica *a, const struct election_replica *b)
+static bool is_better_successor(const struct election_replica *a, const struct election_replica *b,
+                                int32_t leader)
 {
         /* It lacks every record since its link broke, and no wait would bring them. */
-        if (a->cut_off != b->cut_off)
-                return b->cut_off;
+        if (election_is_cut_off(a, leader) != election_is_cut_off(b, leader))
+                return election_is_cut_off(b, leader);
         if (a->rank != b->rank)
                 return a->rank < b->rank;
         /* Writes with acks=1 wait for the successor, and a forced move loses what it lacks. */
@@ -300,7 +317,7 @@ static const struct election_replica *handover_candidate(const struct election_i
                 if (r->voice != VOICE_HEARD) {
                         if (!silent || r->voice < silent->voice)
                                 silent = r;
-                } else if (!best || is_better_successor(r, best)) {
+                } else if (!best || is_better_successor(r, best, in->leader)) {
                         best = r;
                 }
         }
@@ -344,6 +361,23 @@ const struct election_replica *election_preferred(const struct election_input *i
                                                                                                       : NULL;
 }
 
+/* An isolated leader still has a follower, and the replicas beyond the broken links are too few to take
+ * writes. Electing @candidate would then only lose the records that it could not copy. */
+static bool has_better_side(const struct election_input *in, const struct election_replica *candidate)
+{
+        int32_t beside = 0, beyond = 0;
+
+        for (const struct election_replica *r = in->replicas; r < in->replicas + in->n_replicas; r++) {
+                if (r->id == in->leader || !serves(r) || !in_isr(in, r->id))
+                        continue;
+                if (!election_is_cut_off(r, in->leader) && election_is_cut_off(r, candidate->id))
+                        beside++;
+                else
+                        beyond++;
+        }
+        return election_is_cut_off(candidate, in->leader) && beside > 0 && beyond < in->min_isr;
+}
+
 /* Who takes over from a leader that serves; NULL: it stays. The order is the order of importance. */
 static const struct election_replica *successor(const struct election_input *in,
                                                 const struct election_replica *leader,
@@ -359,6 +393,8 @@ static const struct election_replica *successor(const struct election_input *in,
         }
         /* Only to a replica that is not sick, or leadership would circle among sick ones. */
         r = leader->sick ? handover_candidate(in, false, &silent) : NULL;
+        if (r && leader->only_isolated && has_better_side(in, r))
+                return NULL;
         if (r) {
                 *ret_kind = ELECTION_SICK;
                 return r;

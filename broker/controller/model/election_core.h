@@ -36,7 +36,6 @@ struct election_replica {
         bool recallable; /* draining, but its process stays until its stop is safe */
         bool copies;     /* outside the ISR, it is expected to catch up without a restart */
         bool behind;     /* in the last roll call, its leader did not see it copying */
-        bool cut_off;    /* its broker reports the leader as unreachable */
         bool has_waited; /* its broker's stop has waited for this partition, which still lacks replicas */
         bool stopped;    /* its StopReplica is acknowledged or given up on (R11) */
         bool mute;       /* draining, and will not fetch again: of no use in an ISR */
@@ -50,7 +49,8 @@ struct election_replica {
         enum leader_rank rank;
         enum health_state health; /* of its broker, which makes it sick only once that has stepped down */
         enum broker_voice voice;  /* nothing is handed over to one that has not been heard */
-        bool announced, slow;     /* it is the successor of a pending move; it was one, and kept lagging */
+        const struct health_peers *unreachable; /* as its broker reports them; or NULL */
+        bool announced, slow; /* it is the successor of a pending move; it was one, and kept lagging */
         /* For recovery_core.h. */
         bool adding;     /* by a reassignment */
         bool eligible;   /* as the partition state records it */
@@ -64,6 +64,12 @@ struct election_replica {
 static inline bool election_is_unresponsive(const struct election_replica *r)
 {
         return r->sick && health_is_unresponsive(r->health);
+}
+
+/* Whether @r is known to be unable to fetch from @broker. */
+static inline bool election_is_cut_off(const struct election_replica *r, int32_t broker)
+{
+        return r->unreachable && ids_contain(r->unreachable->ids, r->unreachable->n, broker);
 }
 
 struct election_input {

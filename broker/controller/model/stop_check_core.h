@@ -42,10 +42,10 @@ struct stop_verdict {
         bool unclean;     /* UNAVAILABLE, and unclean.leader.election.enable would lose messages instead */
         bool never_safe;  /* RF <= min.insync.replicas: stopping any replica blocks acks=all */
         bool unconfirmed; /* the drain relies on a replica whose broker has not responded to the controller */
-        bool spare_behind; /* or on one that its leader has not seen copying */
-        int32_t spare;     /* that replica's broker */
-        bool prolongs;     /* the partition lacks replicas, and may need this one when others return */
-        int32_t left;      /* members of the ISR without it */
+        bool spare_behind;     /* or on one that its leader has not seen copying */
+        int32_t spare, source; /* that replica's broker, and the one from which it fails to copy */
+        bool prolongs;         /* the partition lacks replicas, and may need this one when others return */
+        int32_t left;          /* members of the ISR without it */
 };
 
 void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict *ret);

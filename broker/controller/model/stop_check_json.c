@@ -73,10 +73,10 @@ json_t *stop_check_add_json(json_t *check, const struct stop_check *sum, const s
 json_t *stop_check_behind_text(const struct stop_check_item *i)
 {
         return json_sprintf(
-                "%s-%d needs broker %d, which is in the ISR but is not keeping up with broker %d: "
-                "wait, check the link between them, restart broker %d first if it is stuck, or "
-                "use stepdown drain --force",
-                i->topic, (int)i->partition, (int)i->verdict.spare, (int)i->leader, (int)i->verdict.spare);
+                "%s-%d needs broker %d, which is in the ISR but cannot keep up with broker %d: "
+                "repair the link between them, move leaders off a broken link with stepdown demote, "
+                "restart a stuck follower first, or use stepdown drain --force",
+                i->topic, (int)i->partition, (int)i->verdict.spare, (int)i->verdict.source);
 }
 
 json_t *stop_check_summary_json(const struct stop_check *sum)

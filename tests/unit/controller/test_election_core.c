@@ -14,7 +14,7 @@
 
 /* Notation of the table: a replica is its id and letters: '-' dead, 'd' draining, 's' stopped, 'b' bounced,
  * 'l' leaving, 'm' mute, 'i' sick, 'p' (of the first) to be preferred,
- * 'o' only isolated, 'h' behind, 'c' cut off from the leader, 'x' not assigned; "L<n>" leaders. Lists are
+ * 'o' only isolated, 'h' behind, 'c' cut off from broker 1, 'x' not assigned; "L<n>" leaders. Lists are
  * separated by blanks. */
 struct row {
         const char *name, *replicas, *isr;
@@ -26,6 +26,7 @@ struct row {
 
 static int parse_replicas(const char *s, struct election_replica *ret)
 {
+        static const struct health_peers first = {1, {1}};
         int n = 0;
 
         while (*s) {
@@ -52,7 +53,7 @@ static int parse_replicas(const char *s, struct election_replica *ret)
                         else if (*s == 'h')
                                 r->behind = true;
                         else if (*s == 'c')
-                                r->cut_off = true;
+                                r->unreachable = &first;
                         else if (*s == 'l')
                                 r->leaving = true;
                         else if (*s == 'x')
@@ -136,7 +137,11 @@ static const struct row clean[] = {
         {"a drain passes over a follower that is behind", "1d 2h 3L9", "1 2 3", 1, ELECTION_DRAIN, 3, "2 3"},
         {"an isolated leader passes over one that is cut off", "1o 2c 3L9", "1 2 3", 1, ELECTION_SICK, 3,
          "1 2 3"},
-        {"so does the election after a crash", "1- 2c 3", "1 2 3", 1, ELECTION_OFFLINE, 3, "2 3"},
+        {"a drain removes a follower that cannot reach the successor", "2d 1 3c", "2 1 3", 2, ELECTION_DRAIN,
+         1, "1"},
+        {"a crash does not, because that successor may be dead", "2- 1 3c", "2 1 3", 2, ELECTION_OFFLINE, 1,
+         "1 3"},
+        {"a crash passes over a follower that is cut off", "1- 2c 3", "1 2 3", 1, ELECTION_OFFLINE, 3, "2 3"},
         {"an isolated follower that copies stays", "1 2 3o", "1 2 3", 1, ELECTION_NONE, 1, "1 2 3"},
         {"an isolated follower that is behind leaves", "1 2 3oh", "1 2 3", 1, ELECTION_SHRINK, 1, "1 2"},
         {"an isolated follower that is cut off leaves", "1 2 3oc", "1 2 3", 1, ELECTION_SHRINK, 1, "1 2"},

@@ -195,6 +195,38 @@ static void a_further_failure_never_makes_a_waiting_stop_protected(void **state)
         assert_true(waits > 1000);
 }
 
+static void a_leader_waits_for_links_that_are_known_to_be_broken(void **state)
+{
+        static const struct health_peers first = {1, {1}}, second = {1, {2}};
+
+        (void)state;
+        given_a_full_isr(1);
+        replicas[2].unreachable = &second;
+        assert_int_equal(rule().cause, CAUSE_SPARE_BEHIND);
+        replicas[1].behind = replicas[2].behind = true;
+        replicas[1].unreachable = replicas[2].unreachable = &first;
+        assert_int_equal(rule().cause, CAUSE_SPARE_BEHIND);
+}
+
+static void an_isolated_leader_with_a_follower_stays_if_the_other_side_could_take_no_writes(void **state)
+{
+        static const struct health_peers minority = {2, {1, 2}}, majority = {1, {3}};
+        struct election_result result;
+
+        (void)state;
+        given_a_full_isr(1);
+        for (int i = 0; i < 3; i++) {
+                replicas[i].sick = replicas[i].only_isolated = i < 2;
+                replicas[i].health = i < 2 ? HEALTH_ISOLATED : HEALTH_HEALTHY;
+                replicas[i].unreachable = i < 2 ? &majority : &minority;
+        }
+        for (int32_t min_isr = 1; min_isr <= 2; min_isr++) {
+                partition.state.min_isr = min_isr;
+                election_decide(&partition.state, &result);
+                assert_int_equal(result.leader, min_isr == 1 ? 3 : 1);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -207,6 +239,9 @@ int main(void)
                 cmocka_unit_test(a_follower_that_is_behind_is_no_spare_but_may_stop),
                 cmocka_unit_test(a_leader_with_which_no_follower_keeps_up_may_begin_its_drain),
                 cmocka_unit_test(a_further_failure_never_makes_a_waiting_stop_protected),
+                cmocka_unit_test(a_leader_waits_for_links_that_are_known_to_be_broken),
+                cmocka_unit_test(
+                        an_isolated_leader_with_a_follower_stays_if_the_other_side_could_take_no_writes),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
