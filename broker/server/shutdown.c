@@ -30,6 +30,7 @@
 #define SLOT_PAUSE_MS      100
 #define TURN_PAUSE_MS      1000
 #define LEAVING_MS         5000 /* less than the 10 s that Docker gives a process */
+#define RULING_MS          3000
 #define LINGER_MS          500
 #define MANAGED_WAIT_MS    60000 /* under systemd, whose timer we extend: TimeoutStopSec= is 90 s */
 
@@ -363,7 +364,8 @@ static int on_handover_timer(struct loop *l, void *userdata)
                 finish_handover(s, false);
                 return 0;
         }
-        if (is_isolated_and_idle(s)) {
+        /* A controller that it still reaches gets a moment to rule, or the stop would be unchecked. */
+        if (is_isolated_and_idle(s) && clock_mono_ms() - s->handover.started_mono_ms >= RULING_MS) {
                 finish_handover(s, true);
                 return 0;
         }
