@@ -144,13 +144,16 @@ static bool keeps_copying(const struct election_replica *r, int32_t leader, bool
         return r->only_isolated && !fails_to_copy(r, leader) && (!new_leader || r->voice == VOICE_HEARD);
 }
 
-/* @r would hold up acks=all until @successor removes it. Only a drain has proof that the successor is alive,
- * and so that the link is at fault. */
+/* @r would hold up acks=all until @successor removes it. */
 static bool would_stall(const struct election_input *in, const struct election_replica *r, int32_t successor)
 {
         const struct election_replica *old = find(in, in->leader);
 
-        return successor != in->leader && serves(old) && old->draining && election_is_cut_off(r, successor);
+        if (successor == in->leader || !serves(old) || !election_is_cut_off(r, successor))
+                return false;
+        /* The successor may be dead instead. A drain has just heard from it, and after other moves the old
+         * leader must remain to take over again. */
+        return old->draining || (r != old && !old->sick && !old->leaving);
 }
 
 /* Does @id stay in the ISR under @leader? A draining follower leaves when it has stopped fetching (R11), or
@@ -356,7 +359,11 @@ const struct election_replica *election_demotion_candidate(const struct election
 const struct election_replica *election_preferred(const struct election_input *in)
 {
         const struct election_replica *r = in->n_replicas > 0 ? &in->replicas[0] : NULL;
+        const struct election_replica *leader = find(in, in->leader);
 
+        /* A move across a broken link would stall writes that work now. */
+        if (r && serves(leader) && (election_is_cut_off(leader, r->id) || election_is_cut_off(r, leader->id)))
+                return NULL;
         return r && is_candidate(in, r, USE_REGAINS_LEADERS, IS_SICK) && !is_worse(in, r, in->leader) ? r
                                                                                                       : NULL;
 }

@@ -139,6 +139,8 @@ static const struct row clean[] = {
          "1 2 3"},
         {"a drain removes a follower that cannot reach the successor", "2d 1 3c", "2 1 3", 2, ELECTION_DRAIN,
          1, "1"},
+        {"so does a preferred election", "1p 2 3c", "1 2 3", 2, ELECTION_PREFERRED, 1, "1 2"},
+        {"which crosses no broken link", "1p 2c 3", "1 2 3", 2, ELECTION_NONE, 2, "1 2 3"},
         {"a crash does not, because that successor may be dead", "2- 1 3c", "2 1 3", 2, ELECTION_OFFLINE, 1,
          "1 3"},
         {"a crash passes over a follower that is cut off", "1- 2c 3", "1 2 3", 1, ELECTION_OFFLINE, 3, "2 3"},
