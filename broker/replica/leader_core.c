@@ -211,6 +211,10 @@ static void start_replica(struct leader_replica *r, const struct leader_start *s
         }
         /* A member gets one full lag period to show itself; others must first catch up (KAFKA-7128). */
         r->last_caught_up_ms = r->in_isr ? s->now_ms : INT64_MIN / 2;
+        /* Otherwise every ISR change by the controller would prolong the stall behind a stuck follower. A
+         * leader that has stood still knows nothing of that time. */
+        if (before && before->in_isr && r->in_isr && s->now_ms - old->ticked_ms <= s->lag_max_ms)
+                r->last_caught_up_ms = before->last_caught_up_ms;
         if (r->id == s->self)
                 r->leo = s->leo;
 }

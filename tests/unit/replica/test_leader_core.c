@@ -772,6 +772,20 @@ static void a_lone_leader_syncs_what_it_has_and_then_only_for_acks_all(void **st
         leader_done(&l);
 }
 
+static void a_new_epoch_of_the_same_leader_gives_a_stuck_follower_no_more_time(void **state)
+{
+        struct leader l = leading(three, 3, 10, 0);
+        struct leader_start s = start_of(6, three, 2, 10, 0);
+        struct leader_effects e;
+
+        (void)state;
+        s.was_leader = true;
+        s.now_ms = LAG - 1;
+        assert_int_equal(leader_begin(&l, &s, &e), 0);
+        assert_true(tick(&l, LAG + 1).propose);
+        leader_done(&l);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -815,6 +829,7 @@ int main(void)
                 cmocka_unit_test(the_leader_stays_in_its_isr_whatever_is_said),
                 cmocka_unit_test(an_isr_member_outside_the_assignment_still_counts),
                 cmocka_unit_test(who_has_left_the_assignment_and_the_isr_holds_nobody_up),
+                cmocka_unit_test(a_new_epoch_of_the_same_leader_gives_a_stuck_follower_no_more_time),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
