@@ -28,12 +28,11 @@ class Follower(ClusterCase):
         stop = self.enterContext(subprocess.Popen(hook, stdout=subprocess.PIPE))
         self.addCleanup(stop.kill)
 
-        def at_rest():
-            status = other.try_get(f"/v1/brokers/{stopped.id}/drain") or {}
-            return status.get("state") in ("incomplete", "drained") and status["leaders_remaining"] == 0 and status
-
-        status = c.wait_for("the drain has done what it can", at_rest)
-        self.assertEqual((status["ruling"], status["gap"], status["isr_needed"]), ("wait", "unsafe", 1), status)
+        c.wait_for("the stop has its first response",
+                   lambda: (other.try_get(f"/v1/brokers/{stopped.id}/drain") or {}).get("state", "none") != "none")
+        check = c.wait_for("the controller responds", lambda: other.try_get(f"/v1/brokers/{stopped.id}/check"))
+        self.assertEqual((check["ruling"], check["gap"], check["waiting_for"], check["drain_state"]),
+                         ("wait", "unsafe", 1, "waiting_for_slot"), check)
         self.assertIsNone(stop.poll())
         frozen.signal(signal.SIGCONT)
         record = json.loads(stop.communicate(timeout=120)[0])
