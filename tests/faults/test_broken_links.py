@@ -16,7 +16,7 @@ def setUpModule():
         raise unittest.SkipTest("cannot create a network namespace: run as root")
 
 
-class BrokenLinks(ClusterCase):
+class LinkCase(ClusterCase):
     cluster_class = network.NamespacedCluster
     sidecars = False
     config = {**PATIENT, "broker.health.timeout.ms": 4000, "replica.lag.time.max.ms": 6000}
@@ -40,6 +40,8 @@ class BrokenLinks(ClusterCase):
             c.wait_for(f"broker {broker.id} acknowledges a write",
                        lambda: link.produce(self.topic, k.batch(), acks=acks, partition=partition)["error"] == 0, 120)
 
+
+class BrokenLinks(LinkCase):
     def test_the_controller_role_moves_off_a_broken_link(self):
         self.create([self.leader, self.controller, self.third])
         with network.blocking([(self.leader, self.controller), (self.controller, self.leader)]):
