@@ -49,7 +49,9 @@ COVERAGE = {
     "broker/replica/*damage* broker/replica/*fresh_copy* broker/replica/repair* "
     "broker/replica/verifier* broker/server/clock_check*":
         ["sim", *cluster("damage")],
-    "broker/health/*": unit("*health*") + cluster("disks health"),
+    "broker/health/*": unit("*health*") + cluster("disks health") + jobs("faults", "broken_links"),
+    "broker/*/roll_call* broker/*/drain_evidence* broker/replica/sighting* broker/replica/follower_report*":
+        cluster("spares frozen_peer"),
     "broker/*health*.[ch]": cluster("health"),
     "broker/server/descriptors* broker/server/turn_away*": cluster("resource_limits"),
     "broker/replica/*": ["sim", *unit("replica/* api/*"), *cluster("basics recovery redirect replication waiting")],
