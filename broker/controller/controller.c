@@ -326,6 +326,8 @@ static int add_timers(struct controller *c)
         if (r >= 0)
                 r = writer_init(c);
         if (r >= 0)
+                r = roll_call_init(c);
+        if (r >= 0)
                 r = rebalance_init(c);
         if (r >= 0)
                 r = leader_return_init(c);

@@ -94,6 +94,7 @@ struct reported {
 
 struct roll_calls {
         struct list open;
+        struct loop_timer *timer;
         int64_t number, began_ms; /* of the latest */
         bool is_due;
 };

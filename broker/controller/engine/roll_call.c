@@ -11,9 +11,8 @@
 /* A follower may have to reach an earlier mark first, and a leader may have to receive its roles. */
 #define LIMITS_PER_CALL 3
 
-/* Its pending delay owns it. */
 struct call {
-        struct list node; /* in roll_calls.open, until `done` or `drop` is called */
+        struct list node; /* in roll_calls.open, which owns it */
         int64_t number, began_ms;
         void (*done)(struct controller *c, void *arg);
         ctl_drop_fn drop;
@@ -98,38 +97,45 @@ static bool poll_brokers(struct controller *c, const struct call *call)
         return awaits;
 }
 
-static void drop_call(struct call *call)
+/* Polls for each open call, and takes the first one that is over off the list. NULL: there is none. */
+static struct call *take_finished(struct controller *c)
 {
-        list_remove(&call->node);
-        if (call->drop)
-                call->drop(call->arg);
+        list_for_each (node, &c->roll_calls.open) {
+                struct call *call = list_entry(node, struct call, node);
+
+                if (!poll_brokers(c, call)) {
+                        list_remove(node);
+                        return call;
+                }
+        }
+        return NULL;
 }
 
-static void on_dropped(void *arg)
+static int on_timer(struct loop *l, void *userdata)
 {
-        cleanup_with(freep) struct call *call = arg;
+        struct controller *c = userdata;
+        struct roll_calls *all = &c->roll_calls;
+        struct call *call;
 
-        if (list_linked(&call->node))
-                drop_call(call);
-}
-
-static void on_poll(struct controller *c, const struct zk_result *res, void *arg)
-{
-        struct call *call = arg;
-        bool is_pending = res->r == 0 && list_linked(&call->node);
-        int64_t pause_ms = MIN(MAX((loop_now_ms(c->loop) - call->began_ms) / 2, POLL_MIN_MS), POLL_MAX_MS);
-
-        if (is_pending)
-                voice_check(c);
-        if (is_pending && !poll_brokers(c, call)) {
-                list_remove(&call->node);
+        if (list_empty(&all->open))
+                return 0;
+        voice_check(c);
+        /* `done` may begin another call, or end the term. */
+        while ((call = take_finished(c))) {
                 ctl_progress(c);
                 if (call->done)
                         call->done(c, call->arg);
                 free(call);
-        } else if (!is_pending || ctl_zk_delay(c, pause_ms, on_poll, call, on_dropped) < 0) {
-                on_dropped(call); /* an unfinished roll call proves nothing */
         }
+        if (!list_empty(&all->open))
+                loop_timer_arm(all->timer,
+                               MIN(MAX((loop_now_ms(l) - all->began_ms) / 4, POLL_MIN_MS), POLL_MAX_MS), 0);
+        return 0;
+}
+
+int roll_call_init(struct controller *c)
+{
+        return loop_add_timer(c->loop, on_timer, c, &c->roll_calls.timer);
 }
 
 int64_t roll_call(struct controller *c, void (*done)(struct controller *c, void *arg), ctl_drop_fn drop,
@@ -145,10 +151,8 @@ int64_t roll_call(struct controller *c, void (*done)(struct controller *c, void 
         all->began_ms = loop_now_ms(c->loop);
         *call = (struct call){
                 .number = all->number, .began_ms = all->began_ms, .done = done, .drop = drop, .arg = arg};
-        if (ctl_zk_delay(c, POLL_MIN_MS, on_poll, call, on_dropped) < 0) {
-                free(call);
-                return -ENOMEM;
-        }
+        if (!loop_timer_armed(all->timer))
+                loop_timer_arm(all->timer, POLL_MIN_MS, 0);
         list_push_back(&all->open, &call->node);
         all->is_due = false;
         (void)poll_brokers(c, call); /* @done must not run before this returns */
@@ -180,6 +184,12 @@ void roll_call_tick(struct controller *c)
 void roll_call_forget(struct controller *c)
 {
         c->roll_calls.number = 0;
-        list_for_each_safe (node, next, &c->roll_calls.open)
-                drop_call(list_entry(node, struct call, node));
+        list_for_each_safe (node, next, &c->roll_calls.open) {
+                struct call *call = list_entry(node, struct call, node);
+
+                list_remove(node);
+                if (call->drop)
+                        call->drop(call->arg);
+                free(call);
+        }
 }

@@ -10,6 +10,7 @@
 
 struct follower_report;
 
+int roll_call_init(struct controller *c) must_check;
 /* Begins a roll call, and returns its number. Calls @done once every registered broker has reported or is
  * VOICE_SILENT, which takes milliseconds in a healthy cluster and otherwise about a second. If the term ends
  * first, it calls @drop instead. Both may be NULL. On -ENOMEM it calls neither. */
