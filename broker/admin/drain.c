@@ -177,8 +177,7 @@ static void reply_unsafe(struct http_request *r, const struct drain_status *s)
         (void)snprintf(message, sizeof(message),
                        "stopping broker %d now takes %d partitions offline or below min.insync.replicas; "
                        "retry when more replicas are in sync",
-                       (int)s->broker_id,
-                       s->risks ? (int)(s->risks->gate + s->risks->unconfirmed + s->risks->spare_behind) : 0);
+                       (int)s->broker_id, s->risks ? (int)stop_check_count_waits(s->risks) : 0);
         if (s->ruling.cause == CAUSE_ZOOKEEPER_QUORUM || s->ruling.cause == CAUSE_HOST_UNKNOWN)
                 (void)snprintf(message, sizeof(message), "stopping the host of broker %d is not safe yet",
                                (int)s->broker_id);

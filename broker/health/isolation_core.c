@@ -52,25 +52,33 @@ static bool has_broken_link(const struct cluster *c, size_t self)
         return false;
 }
 
-static enum isolation verdict_on(const struct cluster *c, size_t self)
+/* Whether it reaches a broker that could be the controller and has no broken link. */
+static bool is_bypassed(const struct cluster *c, size_t self)
 {
-        size_t all = 0, isolated = 0;
-        bool is_bypassed = false;
-
         for (size_t i = 0; i < c->n; i++) {
                 const struct health_member *m = &c->members[i];
 
-                all += takes_part(m);
+                if (m->report.status.state < HEALTH_DISK_FAILED && !c->is_isolated[i] &&
+                    !misses(&c->members[self], m) && !has_broken_link(c, i))
+                        return true;
+        }
+        return false;
+}
+
+static enum isolation verdict_on(const struct cluster *c, size_t self)
+{
+        size_t all = 0, isolated = 0;
+
+        for (size_t i = 0; i < c->n; i++) {
+                all += takes_part(&c->members[i]);
                 isolated += c->is_isolated[i];
-                is_bypassed |= m->report.status.state < HEALTH_DISK_FAILED && !c->is_isolated[i] &&
-                               !misses(&c->members[self], m) && !has_broken_link(c, i);
         }
         /* If most brokers stepped down, the rest could not keep min.insync.replicas either. */
         if (c->is_isolated[self])
                 return 2 * isolated > all ? ISOLATION_SHARED : ISOLATION_BLAMED;
         if (!has_broken_link(c, self))
                 return ISOLATION_NONE;
-        return is_bypassed ? ISOLATION_BYPASSED : ISOLATION_SPLIT;
+        return is_bypassed(c, self) ? ISOLATION_BYPASSED : ISOLATION_SPLIT;
 }
 
 int isolation_judge(const struct health_member *members, size_t n, int32_t self)

@@ -20,11 +20,6 @@ enum isolation {
 /* The enum isolation of @self, or -ENOMEM. @members are all registered brokers. */
 int isolation_judge(const struct health_member *members, size_t n, int32_t self) must_check;
 
-static inline bool health_peers_contain(const struct health_peers *p, int32_t id)
-{
-        return ids_contain(p->ids, p->n, id);
-}
-
 /* A full list stays as it is: its broker already has the most broken links. */
 static inline void health_peers_add(struct health_peers *p, int32_t id)
 {

@@ -59,6 +59,11 @@ struct health_peers {
         int32_t n, ids[HEALTH_PEERS_MAX];
 };
 
+static inline bool health_peers_contain(const struct health_peers *p, int32_t id)
+{
+        return ids_contain(p->ids, p->n, id);
+}
+
 struct health_report {
         struct health_status status;
         struct health_peers unreachable;  /* brokers that do not respond to this one */

@@ -43,7 +43,7 @@ void stop_check_note_waits(struct controller *c, int32_t broker_id, const struct
 {
         struct ctx_broker *b = ctx_broker(&c->ctx, broker_id);
 
-        if (!b->has_waited && sum->gate + sum->unconfirmed + sum->spare_behind == 0)
+        if (!b->has_waited && stop_check_count_waits(sum) == 0)
                 return;
         /* Every drain begins with a moment in which no spare has responded yet. That is no wait. */
         map_for_each (struct ctx_broker, other, c->ctx.brokers)

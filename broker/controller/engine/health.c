@@ -99,7 +99,7 @@ static bool is_cut_off_from(const struct controller *c, int32_t other)
                 /* Its leaders have moved, or the controller has the role for want of a better one. */
                 if (r->status.stepped_down)
                         return false;
-                is_broken |= ids_contain(r->unreachable.ids, r->unreachable.n, peer);
+                is_broken |= health_peers_contain(&r->unreachable, peer);
         }
         return is_broken;
 }

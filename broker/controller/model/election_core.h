@@ -69,7 +69,7 @@ static inline bool election_is_unresponsive(const struct election_replica *r)
 /* Whether @r is known to be unable to fetch from @broker. */
 static inline bool election_is_cut_off(const struct election_replica *r, int32_t broker)
 {
-        return r->unreachable && ids_contain(r->unreachable->ids, r->unreachable->n, broker);
+        return r->unreachable && health_peers_contain(r->unreachable, broker);
 }
 
 struct election_input {

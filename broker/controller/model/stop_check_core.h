@@ -86,5 +86,7 @@ enum stop_risk stop_check_worst(const struct stop_check *sum);
  * change that? RF = 1, one copy left and what can never be safe do not count here: waiting for them is in
  * vain. Returns how many partitions. */
 int32_t stop_check_worth_waiting(const struct stop_check *sum);
+/* Those, and the partitions that depend on a doubtful replica. One with both reasons can count twice. */
+int32_t stop_check_count_waits(const struct stop_check *sum);
 /* The causes that concern partitions. It needs only the counts of @sum. */
 struct stop_facts stop_facts_of_partitions(const struct stop_check *sum);

@@ -102,8 +102,7 @@ json_t *stop_check_summary_json(const struct stop_check *sum)
                         (void)json_array_append_new(list, item);
                 }
         }
-        (void)json_object_set_new(o, "waiting_for",
-                                  json_integer(sum->gate + sum->unconfirmed + sum->spare_behind));
+        (void)json_object_set_new(o, "waiting_for", json_integer(stop_check_count_waits(sum)));
         (void)json_object_set_new(o, "list", list);
         return o;
 }
