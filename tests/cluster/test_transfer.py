@@ -175,16 +175,32 @@ class LaggingSuccessor(SuccessorCase):
         self.assert_handed_over()
 
     def test_a_damaged_leader_waits_and_then_reports_the_records_at_risk(self):
+        """The successor lacks the damaged batch, and is silent when the damage is reported."""
+        successor = self.cluster[SUCCESSOR]
+        successor.stop()
+        controller = self.cluster.controller()
+        successor.start()
         self.create()
+        batch = k.batch([bytes(700_000)])  # a fetch that is already waiting has room for only one
         with Link(self.cluster[LEADER], 60) as link:
-            self.assertEqual(link.produce(self.topic, k.batch())["error"], 0)
-            self.fault.write_text(f"hang:/{self.topic}-0/")
-            self.assertEqual(link.produce(self.topic, k.batch(), acks=1)["error"], 0)
+            self.assertEqual(link.produce(self.topic, batch)["error"], 0)
+        silences = controller.log.count("broker-silent")
+        successor.freeze()
+        self.addCleanup(successor.signal, signal.SIGCONT)
+        with Link(self.cluster[LEADER], 60) as link:
+            for _ in range(3):
+                self.assertEqual(link.produce(self.topic, batch, acks=1)["error"], 0)
+        c.wait_for("a check finds the successor silent", lambda: controller.try_get(f"/v1/brokers/{LEADER}/check")
+                   and controller.log.count("broker-silent") > silences)
         (segment,) = (self.cluster[LEADER].dir / "data" / f"{self.topic}-0").glob("*.log")
         with segment.open("r+b") as f:
-            f.write(bytes(61))  # the first batch's header
+            for offset in 0, 2:  # a consumer can read the first, and the successor lacks the second
+                f.seek(offset * len(batch))
+                f.write(bytes(61))  # the batch's header
         with Link(self.cluster[LEADER], 60) as link:
             link.fetch(self.topic, 0)
+        c.wait_for("the damage is reported", lambda: controller.log.count("replica-damaged"))
+        successor.signal(signal.SIGCONT)
         line = f"Forced leadership of partition [{self.topic},0]"
         c.wait_for("the move is reported",
                    lambda: any(line in (b.dir / "data" / "state-change.log").read_text() for b in self.cluster.brokers))

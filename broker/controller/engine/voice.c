@@ -25,6 +25,18 @@ void voice_ask_all(struct controller *c, const struct ctx_broker *except)
         }
 }
 
+/* Damage is reported once, and @b could not take over while it was unheard. */
+static void revisit_damaged_leaders(struct controller *c, const struct ctx_broker *b)
+{
+        for (size_t i = 0; i < b->n_hosted; i++) {
+                struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
+                const struct ctx_slot *leader = ctx_slot(p, p->leader);
+
+                if (leader && leader->damaged)
+                        writer_mark(c, p, WRITER_URGENT);
+        }
+}
+
 void voice_heard(struct controller *c, struct ctx_broker *b)
 {
         enum broker_voice was = b->voice;
@@ -32,6 +44,7 @@ void voice_heard(struct controller *c, struct ctx_broker *b)
         if (was == VOICE_HEARD)
                 return;
         b->voice = VOICE_HEARD;
+        revisit_damaged_leaders(c, b);
         if (was == VOICE_SILENT)
                 slog_notice("broker-answers", "a broker is responding again and may receive leadership",
                             SL_INT("broker", b->id));
