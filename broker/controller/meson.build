@@ -51,6 +51,7 @@ controller_lib = static_library('controller', files(
         'model/isr_core.c',
         'model/move_core.c',
         'model/recovery_core.c',
+        'model/stranded_core.c',
         'model/relapse_core.c',
         'model/shutdown_copy_core.c',
         'model/slot_core.c',

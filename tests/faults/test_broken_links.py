@@ -21,6 +21,12 @@ class LinkCase(ClusterCase):
     sidecars = False
     config = {**PATIENT, "broker.health.timeout.ms": 4000, "replica.lag.time.max.ms": 6000}
 
+    @classmethod
+    def tearDownClass(cls):
+        super().tearDownClass()
+        for broker in cls.cluster.brokers:
+            broker.unplug()
+
     def setUp(self):
         self.start_stopped()
         c.wait_for("every link works", lambda: not any(
@@ -28,7 +34,7 @@ class LinkCase(ClusterCase):
             for b in self.cluster.brokers))
         self.topic = self.id().rpartition(".")[2]
         self.controller = self.cluster.controller()
-        self.leader, self.third = (b for b in self.cluster.brokers if b is not self.controller)
+        self.leader, self.third, *self.further = (b for b in self.cluster.brokers if b is not self.controller)
 
     def create(self, *rows, min_isr=2):
         self.place(self.topic, [[b.id for b in row] for row in rows], min_isr)
@@ -68,3 +74,22 @@ class BrokenLinks(LinkCase):
             check = f"/v1/brokers/{self.controller.id}/check"
             c.wait_for("the check knows", lambda: (self.cluster.get(check) or {}).get("ruling_cause") == "spare_behind")
             self.assertEqual(self.drain(self.controller.id)[0], 429)
+
+
+class FiveBrokers(LinkCase):
+    brokers = 5
+    config = {**LinkCase.config, "replica.lag.time.max.ms": 30000}
+
+    def test_only_the_partition_that_has_lost_all_its_followers_gets_a_new_leader(self):
+        leader, first, second = self.leader, *self.further
+        self.create([leader, first, second], [leader, first, self.third])
+        with network.blocking([(first, leader), (second, leader), (leader, first), (leader, second)]):
+            (successor,) = c.wait_for("a follower takes over",
+                                      lambda: [b for b in self.further if self.leaders(b.id, self.topic)])
+            self.write(successor)
+            self.assertEqual(len(self.leaders(leader.id, self.topic)), 1)
+            self.assertEqual(leader.metric("stepdown_broker_stepped_down"), 0)
+
+
+class FiveBrokersWhoseIsrsShrinkFirst(FiveBrokers):
+    config = {**LinkCase.config, "broker.health.timeout.ms": 10000}

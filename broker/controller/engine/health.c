@@ -16,7 +16,7 @@ struct health_call {
                 int32_t id;
                 int64_t epoch;
                 struct health_status status;
-                struct health_peers unreachable;
+                struct health_peers unreachable, acknowledged;
         } reports[];
 };
 
@@ -25,13 +25,17 @@ void health_fill(const struct controller *c, struct ctx_broker *b)
         const struct health_call *last = c->health.last;
 
         b->health = (struct health_status){0};
-        b->unreachable.n = 0;
+        b->unreachable.n = b->lost_followers.n = 0;
         for (size_t i = 0; last && i < last->n; i++) {
                 /* A report from an earlier broker epoch says nothing about the current process. */
                 if (last->reports[i].id != b->id || last->reports[i].epoch != b->epoch)
                         continue;
                 b->health = last->reports[i].status;
                 b->unreachable = last->reports[i].unreachable;
+                /* Otherwise the controller role is about to move, or the whole broker steps down. */
+                if (b->id != c->o.broker_id &&
+                    !health_peers_contain(&last->reports[i].acknowledged, c->o.broker_id))
+                        b->lost_followers = last->reports[i].acknowledged;
         }
 }
 
@@ -58,7 +62,7 @@ static void take_report(struct controller *c, struct ctx_broker *b)
 
 static bool sheds_leaders(const struct ctx_broker *b)
 {
-        return b->health.stepped_down || b->rank != RANK_NORMAL;
+        return b->health.stepped_down || b->rank != RANK_NORMAL || b->lost_followers.n > 1;
 }
 
 void health_revisit(struct controller *c)
@@ -177,8 +181,8 @@ void controller_on_health(struct controller *c, const struct health_member *memb
                 return; /* the last reports stay in force until the next change */
         *q = (struct health_call){.candidacy = candidacy, .n = n};
         for (size_t i = 0; i < n; i++)
-                q->reports[i] =
-                        (struct reported_health){members[i].id, members[i].epoch, members[i].report.status,
-                                                 members[i].report.unreachable};
+                q->reports[i] = (struct reported_health){
+                        members[i].id, members[i].epoch, members[i].report.status,
+                        members[i].report.unreachable, members[i].report.acknowledged};
         ctl_post(c, &q->call, on_health);
 }

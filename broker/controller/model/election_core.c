@@ -5,6 +5,7 @@
 #include "controller/model/epoch_core.h"
 #include "controller/model/history_core.h"
 #include "controller/model/recovery_core.h"
+#include "controller/model/stranded_core.h"
 
 static const char *const kind_names[N_ELECTION_KINDS] = {
         [ELECTION_NONE] = "none",         [ELECTION_NEW] = "new",
@@ -151,9 +152,9 @@ static bool would_stall(const struct election_input *in, const struct election_r
 
         if (successor == in->leader || !serves(old) || !election_is_cut_off(r, successor))
                 return false;
-        /* The successor may be dead instead. A drain has just heard from it, and after other moves the old
-         * leader must remain to take over again. */
-        return old->draining || (r != old && !old->sick && !old->leaving);
+        /* The successor may be dead instead. A drain has just heard from it, and the successor of a stranded
+         * leader has reported its link. After other moves, the old leader must remain to take over again. */
+        return old->draining || leader_is_stranded(in, old) || (r != old && !old->sick && !old->leaving);
 }
 
 /* Does @id stay in the ISR under @leader? A draining follower leaves when it has stopped fetching (R11), or
@@ -399,7 +400,7 @@ static const struct election_replica *successor(const struct election_input *in,
                         return r;
         }
         /* Only to a replica that is not sick, or leadership would circle among sick ones. */
-        r = leader->sick ? handover_candidate(in, false, &silent) : NULL;
+        r = leader->sick || leader_is_stranded(in, leader) ? handover_candidate(in, false, &silent) : NULL;
         if (r && leader->only_isolated && has_better_side(in, r))
                 return NULL;
         if (r) {
@@ -423,7 +424,7 @@ static bool replace_unresponsive(const struct election_input *in, const struct e
 {
         const struct election_replica *r;
 
-        if (!election_is_unresponsive(leader))
+        if (!election_is_unresponsive(leader) && !leader_is_stranded(in, leader))
                 return false;
         r = recovery_eligible_successor(in);
         if (!r)
