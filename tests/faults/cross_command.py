@@ -19,7 +19,7 @@ from pathlib import Path
 import cluster as c
 import judge
 import rig_pool
-from crossing import EVENTS, OPERATIONS, STATES, Case, Crossing, further, pairs
+from crossing import EVENTS, OPERATIONS, OWN_STATES, Case, Crossing, further, pairs
 from rig_pool import MAX_JOBS
 
 
@@ -106,7 +106,7 @@ def run_all(rig_class, args):
     return 1 if totals["failed"] else 3 if disturbed else 0
 
 
-def main(rig_class, lists=(OPERATIONS, STATES, EVENTS)):
+def main(rig_class, lists=(OPERATIONS, OWN_STATES, EVENTS)):
     """@lists: the operations, states and events that apply to this kind of cluster."""
     args = parse_args(lists)
     if args.list:

@@ -23,6 +23,7 @@ from witnesses import Witnesses
 OPERATIONS = ("stop", "restart", "drain", "roll", "demote", "decommission", "shutdown", "sigterm", "two-stops")
 STATES = ("healthy", "behind", "dead", "drained", "catching-up", "reassigning", "stuck", "cut-off", "lagging",
           "returning", "queued", "leads-nothing")
+OWN_STATES = (*STATES, "unused-link")  # only Stepdown's brokers probe a link that carries no records
 EVENTS = ("none", "crash-this", "crash-other", "crash-controller", "expire-this", "expire-other", "expire-controller",
           "expire-all", "restart-sidecar", "restart-hook", "lose-other", "lose-controller", "zookeeper-down")
 
@@ -48,7 +49,7 @@ class Case(NamedTuple):
         return 4 if self.operation == "decommission" or self.state == "reassigning" else 3
 
 
-def pairs(seed, operations=OPERATIONS, states=STATES, events=EVENTS):
+def pairs(seed, operations=OPERATIONS, states=OWN_STATES, events=EVENTS):
     """The fewest cases in which every value meets every value of the other two lists."""
     rng = random.Random(seed)
     lists = [rng.sample(values, len(values)) for values in (operations, states, events)]
@@ -122,6 +123,8 @@ class Crossing:
         topics = {"one": ([[self.choose("one", ids)]], 1),
                   "two": ([self.choose("two", list(itertools.permutations(ids, 2)))], 1),
                   "three": ([(ids * 2)[i:i + 3] for i in range(len(ids))], 2)}
+        if self.case.state == "unused-link":
+            topics |= {"two": ([ids[:2]], 1), "three": ([ids[:3]] * 2, self.choose("minimum", (1, 2)))}
         for topic, (rows, min_isr) in topics.items():
             if self.case.state == "leads-nothing":
                 rows[:] = [sorted(row, key=lambda i: i == self.this.id) if len(row) > 1 else ids[-1:] for row in rows]
@@ -185,6 +188,14 @@ class Crossing:
         self.cut_off_other(self.third)
         self.keep_until_noticed()
         self.clients.burst(BACKLOG_KB // 7)
+
+    def state_unused_link(self):
+        """As cut-off, but the subject leads everything, so that all writes work until a leader moves."""
+        self.cut_off_other(self.third)
+        self.console.watch(NOTICE_S)
+        for link in self.history.bad_links:
+            link.known = now()
+        self.keep_until_noticed()
 
     def state_lagging(self):
         """One follower keeps copying, but is so far behind that it will leave the ISRs."""

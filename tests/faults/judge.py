@@ -58,6 +58,7 @@ class BadLink(Span):
     """The broker copies slowly or not at all from this leader."""
 
     leader: int = NO_LEADER
+    known: float = math.inf  # the brokers have had the time to find it broken
 
 
 @dataclass
@@ -294,6 +295,16 @@ def ousted_replicas(h: History) -> Iterator[Finding]:
                                              f"{sorted(set(p.isr) - unable)} were in sync and reach their leader")
 
 
+def stalling_moves(h: History) -> Iterator[Finding]:
+    """A leader commits nothing while its ISR has a follower that cannot reach it."""
+    for link in h.bad_links:
+        until = min([link.ended, *(f.began for f in h.failures + h.shutdowns)])
+        if stalled := {name for v in h.views if link.known <= v.time < until for name, p in v.partitions.items()
+                       if p.leader == link.leader != h.placement(name, link.known).leader and link.broker in p.isr}:
+            yield Finding("needless-stall", f"{names(stalled)} moved to broker {link.leader}, which waits for "
+                                            f"broker {link.broker} across a link that was long broken")
+
+
 def unserved(h: History, view: View, since: float) -> set[Partition]:
     """The partitions that the running brokers could serve, but that have taken no acks=all write."""
     if brokers_at(h.shutdowns, view.time):
@@ -368,6 +379,6 @@ def wrong_results(h: History) -> Iterator[Finding]:
 
 
 def judge(h: History) -> list[Finding]:
-    rules = (lost_records, misplaced_records, harmful_stops, ousted_replicas, lasting_faults, endless_waits,
-             wrong_results)
+    rules = (lost_records, misplaced_records, harmful_stops, ousted_replicas, stalling_moves, lasting_faults,
+             endless_waits, wrong_results)
     return list(dict.fromkeys(finding for rule in rules for finding in rule(h)))

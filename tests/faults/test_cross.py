@@ -7,10 +7,10 @@ import unittest
 
 import cluster as c
 import network
-from crossing import EVENTS, OPERATIONS, STATES, further, pairs
+from crossing import EVENTS, OPERATIONS, OWN_STATES, further, pairs
 
-LISTS = (OPERATIONS, STATES, EVENTS)
-PAIRS = len(STATES) * len(EVENTS)
+LISTS = (OPERATIONS, OWN_STATES, EVENTS)
+PAIRS = len(OWN_STATES) * len(EVENTS)
 FEW = ("roll:healthy:none:1", "stop:behind:expire-controller:1", "drain:catching-up:crash-other:1",
        "drain:healthy:expire-this:1", "shutdown:healthy:crash-other:1", "stop:dead:expire-this:1",
        "stop:behind:none:1", "stop:behind:crash-this:1", "two-stops:healthy:none:1")

@@ -114,6 +114,13 @@ class BadLinks(Case):
         self.expect(failures=[Span(2, 10, 12)])
         self.expect("needless-outage", failures=[Span(3, 1, 2), Span(2, 30, 32)])
 
+    def test_a_planned_move_makes_no_leader_wait_across_a_link_that_was_long_broken(self):
+        self.usual = {"bad_links": [BadLink(3, 5, leader=2, known=25)], "views": [view(4), view(30, leader=2)]}
+        self.expect("needless-stall")
+        self.expect(views=[view(4), view(30, leader=2, isr=(1, 2))])
+        self.expect(views=[view(4), view(10, leader=2), view(30, leader=2)])
+        self.expect(failures=[Span(1, 26, 29)])
+
 
 class Outages(Case):
     usual = {"stops": [stop()], "absences": [Span(3, 0), Span(1, 21, 30)], "views": [view(9, 2, (1, 2))],
