@@ -152,9 +152,12 @@ static bool would_stall(const struct election_input *in, const struct election_r
 
         if (successor == in->leader || !serves(old) || !election_is_cut_off(r, successor))
                 return false;
-        /* The successor may be dead instead. A drain has just heard from it, and the successor of a stranded
-         * leader has reported its link. After other moves, the old leader must remain to take over again. */
-        return old->draining || leader_is_stranded(in, old) || (r != old && !old->sick && !old->leaving);
+        /* The successor has written about a broken link, so it is alive. */
+        if (election_has_lost(find(in, successor), r->id) || leader_is_stranded(in, old))
+                return true;
+        /* The successor may be dead instead. A drain has just heard from it, and after other moves the old
+         * leader must remain to take over again. */
+        return old->draining || (r != old && !old->sick && !old->leaving);
 }
 
 /* Does @id stay in the ISR under @leader? A draining follower leaves when it has stopped fetching (R11), or

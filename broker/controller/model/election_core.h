@@ -73,6 +73,12 @@ static inline bool election_is_cut_off(const struct election_replica *r, int32_t
         return r->unreachable && health_peers_contain(r->unreachable, broker);
 }
 
+/* Whether @r has confirmed that @follower cannot reach it, which also proves that @r is alive. */
+static inline bool election_has_lost(const struct election_replica *r, int32_t follower)
+{
+        return r && r->lost_followers && health_peers_contain(r->lost_followers, follower);
+}
+
 struct election_input {
         bool has_state; /* false: a new partition, no state znode yet */
         bool renew;     /* write a new leader epoch even if nothing else changes (undo of a drain, D2) */

@@ -4,7 +4,7 @@
 
 static bool is_beyond(const struct election_replica *leader, const struct election_replica *r)
 {
-        return election_is_cut_off(r, leader->id) && health_peers_contain(leader->lost_followers, r->id);
+        return election_is_cut_off(r, leader->id) && election_has_lost(leader, r->id);
 }
 
 static bool reaches_other_followers(const struct election_input *in, const struct election_replica *r)
@@ -20,8 +20,6 @@ bool leader_is_stranded(const struct election_input *in, const struct election_r
         int32_t beside = 0, beyond = 0; /* the first includes the leader */
 
         assert(leader->id == in->leader);
-        if (!leader->lost_followers)
-                return false;
         for (const struct election_replica *r = in->replicas; r < in->replicas + in->n_replicas; r++) {
                 if (!r->assigned || !r->alive)
                         continue;
