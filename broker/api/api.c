@@ -66,12 +66,16 @@ DEFINE_FREEP(struct api_request, api_request_free)
 static void report_refusal(struct api *a, const struct net_request *net, const char *what,
                            const struct wire_request_header *h)
 {
+        char client[128] = "";
         int64_t suppressed;
 
+        if (h->client_id.len > 0)
+                memcpy(client, h->client_id.data, MIN((size_t)h->client_id.len, sizeof(client) - 1));
         if (slog_gate_pass(&a->refusals, clock_mono_ms(), &suppressed))
                 slog_warning("request-refused", what, SL_INT("request", net->id), SL_STR("peer", net->peer),
-                             SL_INT("api_key", h->api_key), SL_INT("api_version", h->api_version),
-                             SL_INT("bytes", net->frame.len), SL_INT("suppressed", suppressed));
+                             SL_STR("client", client), SL_INT("api_key", h->api_key),
+                             SL_INT("api_version", h->api_version), SL_INT("bytes", net->frame.len),
+                             SL_INT("suppressed", suppressed));
 }
 
 static struct net_request *request_end(struct api_request *r)

@@ -504,6 +504,19 @@ class Admin(ClusterCase):
         self.assertLess(text.index(b'"alive"'), text.index(b'"cluster_id"'))
         self.assertLess(text.index(b'"cluster_id"'), text.index(b'"lease_valid"'))
 
+    def test_the_log_names_the_client_of_an_unsupported_request(self):
+        b = self.cluster[1]
+
+        def logged(key, client, expected):
+            with connect(b) as s:
+                s.sendall(k.frame(key, 0, b"", client=client))
+                self.assertTrue(is_closed(s))
+            lines = re.findall(r'(?m)^.*"request-refused".*\n', b.log)
+            return any((e["api_key"], e["client"]) == (key, expected) for e in map(json.loads, lines))
+
+        for case in ((1, b'old "app"\n%s', 'old "app"\n%s'), (9998, b"x" * 500, "x" * 127), (9997, None, "")):
+            c.wait_for("the log names the client", lambda case=case: logged(*case))
+
     def test_a_hostile_peer_does_not_fill_the_log(self):
         b = self.cluster[1]
         mark = len(b.log)
