@@ -81,7 +81,7 @@ int produced_prepare(uint8_t *data, size_t len, const struct produced_rules *rul
         int r = check_header(data, len, rules, &b);
 
         if (r == 0)
-                r = unpack_records(&b, PRODUCED_MAX_UNPACKED, &unpacked, &it);
+                r = unpack_produced(&b, PRODUCED_MAX_UNPACKED, &unpacked, &it);
         if (r == 0)
                 r = record_batch_check_records(&b, it, &record_rules, &newest);
         if (r < 0)
@@ -122,6 +122,7 @@ void produced_find_faults(const uint8_t *data, size_t len, const struct produced
         struct record_rules record_rules = record_rules_of(rules);
         struct record_batch b;
         struct record_iter it;
+        int r;
 
         ret->n = 0;
         ret->reason = NULL;
@@ -129,8 +130,13 @@ void produced_find_faults(const uint8_t *data, size_t len, const struct produced
                 return;
         ret->reason = b.size != len ? "a request may carry only one batch per partition"
                                     : record_batch_header_fault(&b);
-        if (check_header(data, len, rules, &b) == 0 &&
-            unpack_records(&b, PRODUCED_MAX_UNPACKED, &unpacked, &it) == 0)
+        if (check_header(data, len, rules, &b) < 0)
+                return;
+        r = unpack_produced(&b, PRODUCED_MAX_UNPACKED, &unpacked, &it);
+        if (r == -EINVAL)
+                ret->reason = "Java consumers cannot read this LZ4 frame; compress with independent blocks "
+                              "and without a dictionary";
+        if (r == 0)
                 find_record_faults(&b, it, &record_rules, ret);
 }
 
@@ -143,7 +149,7 @@ const char *produced_size_fault(const uint8_t *data, size_t len, const struct pr
         if (check_header(data, len, rules, &b) < 0)
                 return "the batch is larger than the topic's max.message.bytes";
         if (rules->codec != PRODUCED_ANY_CODEC && rules->codec != record_batch_codec(&b) &&
-            unpack_records(&b, PRODUCED_MAX_UNPACKED, &unpacked, &it) == 0)
+            unpack_produced(&b, PRODUCED_MAX_UNPACKED, &unpacked, &it) == 0)
                 return "converted to the topic's compression.type, the batch is larger than the topic's "
                        "max.message.bytes";
         return "the batch decompresses to more than the limit of 64 MiB; send smaller batches";

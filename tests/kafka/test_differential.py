@@ -13,6 +13,7 @@ import tempfile
 import time
 import unittest
 
+import batch_forms
 import cluster as c
 import kafka_wire as k
 from harness import ClusterCase
@@ -218,6 +219,16 @@ class Differential(DifferentialCase):
                 batch = k.batch(records=k.record(b"v", b"k"), timestamp=NOW)
             self.produce(**{"topic": self.rng.choice(["plain", "compacted"]), "records": batch,
                             "version": self.rng.randint(3, 13)} | odd)
+
+    def test_batch_forms(self):
+        self.create(self.topic)
+        for name, result, batch in batch_forms.batches():
+            body = {"Acks": 1, "TimeoutMs": 60000, "TopicData": [
+                {"Name": self.topic, "PartitionData": [{"Records": batch}]}]}
+            codes = [call(b, "Produce", 9, body)["Responses"][0]["PartitionResponses"][0]["ErrorCode"]
+                     for b in self.both]
+            with self.subTest(name):
+                self.assertEqual(codes, [result.stepdown, result.kafka])
 
     def test_idempotence(self):
         self.create(self.topic)

@@ -44,6 +44,8 @@ COVERAGE = {
         jobs("kafka-all", "logins") + cluster("oauth java_rules"),
     "broker/zk/*":
         unit("zk/* controller/* fuzz/znode") + cluster("authentication sessions") + jobs("hostile", "strangers"),
+    "broker/log/codec_stream* tests/support/batch_forms.py":
+        unit("log/* fuzz/log_decompress") + jobs("kafka-all", "differential"),
     "broker/log/*":
         unit("log/* replica/* fuzz/log_*") + cluster("basics cold_reads damage disks logs page_cache recovery"),
     "broker/replica/*damage* broker/replica/*fresh_copy* broker/replica/repair* "

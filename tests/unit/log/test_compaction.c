@@ -180,7 +180,7 @@ static int view(struct partition_log *l, int values[KEYS], int64_t offsets[KEYS]
                         if (b.n_records > 0)
                                 assert_int_equal(decompress(record_batch_codec(&b),
                                                             b.data + RECORD_BATCH_HEADER_BYTES,
-                                                            b.size - RECORD_BATCH_HEADER_BYTES, &records),
+                                                            b.size - RECORD_BATCH_HEADER_BYTES, 0, &records),
                                                  0);
                         ri = (struct record_iter){
                                 .pos = records.data, .end = records.data + records.len, .left = b.n_records};

@@ -65,7 +65,9 @@ static size_t pack_xerial(const uint8_t *from, size_t n, uint8_t *to, size_t cap
 
 static size_t pack_lz4(const uint8_t *from, size_t n, uint8_t *to, size_t cap)
 {
-        return LZ4F_compressFrame(to, cap, from, n, NULL);
+        const LZ4F_preferences_t p = {.frameInfo = {.blockMode = LZ4F_blockIndependent}};
+
+        return LZ4F_compressFrame(to, cap, from, n, &p);
 }
 
 static size_t pack_zstd(const uint8_t *from, size_t n, uint8_t *to, size_t cap)
@@ -92,12 +94,25 @@ static void every_form_unpacks_to_what_was_packed(void **state)
                         cleanup_with(buf_donep) struct buf out = {0};
                         size_t n = FORMS[f].pack(plain, sizes[i], packed, sizeof(packed));
 
-                        assert_int_equal(decompress(FORMS[f].codec, packed, n, &out), 0);
+                        assert_int_equal(decompress(FORMS[f].codec, packed, n, 0, &out), 0);
                         assert_int_equal(out.len, sizes[i]);
                         if (sizes[i] > 0)
                                 assert_memory_equal(out.data, plain, sizes[i]);
                 }
         }
+}
+
+static void linked_lz4_blocks_are_read_only_from_a_log(void **state)
+{
+        static uint8_t packed[2 * PLAIN_BYTES];
+        cleanup_with(buf_donep) struct buf out = {0};
+        size_t n = LZ4F_compressFrame(packed, sizeof(packed), plain, sizeof(plain), NULL);
+
+        (void)state;
+        assert_int_equal(decompress(RECORD_LZ4, packed, n, 0, &out), -EINVAL);
+        assert_int_equal(decompress(RECORD_LZ4, packed, n, 1, &out), 0);
+        assert_int_equal(out.len, sizeof(plain));
+        assert_memory_equal(out.data, plain, sizeof(plain));
 }
 
 static void a_bomb_stops_at_the_ceiling(void **state)
@@ -111,8 +126,14 @@ static void a_bomb_stops_at_the_ceiling(void **state)
                 size_t n = FORMS[f].pack(zeros, sizeof(zeros), packed, sizeof(packed));
 
                 buf_init(&out, 1 << 20);
-                assert_int_equal(decompress(FORMS[f].codec, packed, n, &out), -EMSGSIZE);
+                assert_int_equal(decompress(FORMS[f].codec, packed, n, 0, &out), -EMSGSIZE);
                 assert_true(out.cap <= 1 << 20);
+                buf_done(&out);
+                buf_init(&out, sizeof(zeros) - 1);
+                assert_int_equal(decompress(FORMS[f].codec, packed, n, 0, &out), -EMSGSIZE);
+                buf_done(&out);
+                buf_init(&out, sizeof(zeros));
+                assert_int_equal(decompress(FORMS[f].codec, packed, n, 0, &out), 0);
                 buf_done(&out);
         }
 }
@@ -132,16 +153,17 @@ static void what_is_cut_short_or_damaged_never_reads_outside(void **state)
 
                         buf_init(&out, 1 << 20);
                         memcpy(exact, packed, i);
-                        r = decompress(FORMS[f].codec, exact, i, &out);
+                        r = decompress(FORMS[f].codec, exact, i, 0, &out);
                         /* a framing that ends at a block's end is not seen to be short */
                         assert_true(r == -EBADMSG || (r == 0 && out.len < 500));
                         out.len = 0;
                         packed[i] ^= 0x55;
-                        r = decompress(FORMS[f].codec, packed, n, &out);
-                        assert_true(r == 0 || r == -EBADMSG || r == -EMSGSIZE || r == -ENOMEM);
+                        r = decompress(FORMS[f].codec, packed, n, 0, &out);
+                        assert_true(r == 0 || r == -EBADMSG || r == -EINVAL || r == -EMSGSIZE ||
+                                    r == -ENOMEM);
                         packed[i] ^= 0x55;
                         out.len = 0; /* a bad batch must not affect the next one */
-                        assert_int_equal(decompress(FORMS[f].codec, packed, n, &out), 0);
+                        assert_int_equal(decompress(FORMS[f].codec, packed, n, 0, &out), 0);
                         assert_memory_equal(out.data, plain, 500);
                         buf_done(&out);
                 }
@@ -153,13 +175,14 @@ static void an_unknown_codec_is_refused(void **state)
         struct buf out = {0};
 
         (void)state;
-        assert_int_equal(decompress((enum record_codec)5, "x", 1, &out), -ENOPROTOOPT);
+        assert_int_equal(decompress((enum record_codec)5, "x", 1, 0, &out), -ENOPROTOOPT);
 }
 
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(every_form_unpacks_to_what_was_packed),
+                cmocka_unit_test(linked_lz4_blocks_are_read_only_from_a_log),
                 cmocka_unit_test(a_bomb_stops_at_the_ceiling),
                 cmocka_unit_test(what_is_cut_short_or_damaged_never_reads_outside),
                 cmocka_unit_test(an_unknown_codec_is_refused),

@@ -23,10 +23,10 @@ static void expect_no_damage(enum record_codec codec, const uint8_t *frame, size
         int r;
 
         largest = 1 << 20;
-        r = decompress(codec, frame, len, &out);
+        r = decompress(codec, frame, len, 0, &out);
         largest = SIZE_MAX;
         assert_int_equal(r, -ENOMEM);
-        assert_int_equal(decompress(codec, frame, len, &out), 0);
+        assert_int_equal(decompress(codec, frame, len, 0, &out), 0);
         assert_int_equal(out.len, 1);
         assert_int_equal(out.data[0], 'x');
 }
