@@ -58,10 +58,12 @@ const struct config_row sidecar_config_rows[] = {
         {"drain.slot.settle", CONFIG_DURATION_MS, AT(slot_settle_ms), "0", .max = DAY_MS,
          .help = "Kafka only: how long a restarted node must stay in sync and responsive before its leaders "
                  "return and it releases the drain slot."},
-        {"drain.slot.leaders.wait", CONFIG_DURATION_MS, AT(slot_leaders_wait_ms), "2min", .max = DAY_MS,
+        {"drain.slot.leaders.wait", CONFIG_DURATION_MS, AT(slot_leaders_wait_ms), "2min", .preset = "0",
+         .max = DAY_MS,
          .help = "Kafka only: how long it then keeps the slot at most, while preferred elections return its "
-                 "leaders. They need the Alter ACL on the cluster. 0: leave this to Kafka's automatic "
-                 "rebalance."},
+                 "leaders. They need the Alter ACL on the cluster, and can drop the last records written "
+                 "with acks=1. 0: leave this to Kafka's automatic rebalance. `stepdown protect` sets 0 on a "
+                 "new host."},
         {"drain.slot.max.unavailable", CONFIG_INT32, AT(slot_max_unavailable), "1", .min = 1, .max = 16,
          .help = "Kafka only: how many brokers with the same broker.rack may hold the drain slot together, "
                  "if their stops are safe together. The lowest value among their sidecars applies."},

@@ -80,15 +80,18 @@ class Policy(Kafka):
         lines = self.sidecar_config(1).read_text().splitlines()
         return [line.split()[1] for line in lines if line.startswith("deadline.policy:")]
 
-    def test_only_a_new_host_stops_detecting_a_shutdown(self):
+    def test_only_a_new_host_stops_detecting_a_shutdown_and_electing(self):
         config = self.sidecar_config(1)
+        config.write_text(config.read_text().replace("drain.slot.leaders.wait: 0\n", ""))
         self.protect()
-        self.assertNotIn("shutdown.detect", config.read_text())
+        self.assertNotRegex(config.read_text(), "shutdown.detect|leaders.wait")
         self.sh(1, "systemctl restart stepdown-sidecar")
         self.assertEqual(self.doctor(1)["shutdown_detection"]["result"], "warning")
+        self.assertIn("drain.slot.leaders.wait: 0", self.doctor(1)["elections"]["message"])
         config.unlink()
         self.protect()
         self.assertIn("shutdown.detect: false\n", config.read_text())
+        self.assertIn("drain.slot.leaders.wait: 0\n", config.read_text())
         findings = self.doctor(1)
         self.assertEqual(("shutdown_detection" in findings, findings["alerts"]["result"]), (False, "warning"))
 

@@ -48,6 +48,19 @@ class Release(ReleaseCase):
         super().setUp()
         self.site.install()
 
+    def test_a_new_release_holds_no_elections_and_an_upgrade_changes_nothing(self):
+        def config():
+            return self.site.kubectl("get", "deployment/stepdown-gate", "-o",
+                                     "jsonpath={.spec.template.metadata.annotations}").stdout
+
+        self.upgrade("--no-hooks")
+        self.assertIn("drain.slot.leaders.wait: 0", config())
+        earlier = config().replace("drain.slot.leaders.wait: 0", "")
+        self.site.kubectl("patch", "deployment/stepdown-gate", "--field-manager=helm", "-p",
+                          '{"spec":{"template":{"metadata":{"annotations":' + earlier + "}}}}")
+        rendered = self.upgrade("--no-hooks --dry-run=server").stdout
+        self.assertEqual(("gate.selector" in rendered, "leaders.wait" in rendered), (True, False))
+
     def test_wrong_values_fail_the_upgrade_and_change_nothing(self):
         self.assertEqual(self.policy(), {"evictions": "Fail", "deletions": "Fail"})
         before = self.webhooks(), {pod["metadata"]["uid"] for pod in self.site.gates()}

@@ -47,6 +47,7 @@ waitExits: all
 leavingTaints: []
 
 # More keys of stepdown-sidecar.yaml(5), such as stop.mode or drain.slot.max.unavailable.
+# A new release sets drain.slot.leaders.wait to 0, so that it holds no elections. With `helm template`, set that here.
 config: {}
 
 webhook:

@@ -362,6 +362,29 @@ static void examine_controlled_shutdown(struct exam *e, struct finding *f)
                 conclude(f, OK, "", "Kafka moves the leaders on SIGTERM");
 }
 
+static void examine_elections(struct exam *e, struct finding *f)
+{
+        const char *rebalance = e->node && e->node->registered
+                                        ? kafka_broker_setting(e->k, e->node, "auto.leader.rebalance.enable")
+                                        : NULL;
+        bool is_off = rebalance && strcmp(rebalance, "false") == 0;
+        bool returns_leaders = e->k->client.back.leaders_ms > 0;
+
+        if (e->k->client.drain_on_stop)
+                conclude(f, OK, "", "Stepdown moves the leaders before and after a stop (stop.mode: drain)");
+        else if (returns_leaders && is_off)
+                conclude(f, WARNING, "set drain.slot.leaders.wait: 0, unless you want these elections",
+                         "auto.leader.rebalance.enable is false, but Stepdown elects a restarted broker, "
+                         "which can drop the last acks=1 records");
+        else if (returns_leaders)
+                conclude(f, OK, "",
+                         "Stepdown elects a restarted broker, which can drop the last acks=1 records; "
+                         "drain.slot.leaders.wait: 0 leaves that to Kafka");
+        else
+                conclude(f, OK, "", "Stepdown holds none; %s returns a restarted broker's leaders",
+                         is_off ? "only your own preferred election" : "Kafka's rebalance");
+}
+
 /* The newest report stands in for the time if no broker's clock is known. */
 static void examine_sidecars(struct exam *e, struct finding *f)
 {
@@ -411,7 +434,7 @@ int kafka_examine(struct kafka *k)
                 {"controller", examine_controller},   {"node", examine_node},
                 {"rights", examine_rights},           {"slot", examine_slot},
                 {"layout", examine_layout},           {"controlled_shutdown", examine_controlled_shutdown},
-                {"sidecars", examine_sidecars},
+                {"elections", examine_elections},     {"sidecars", examine_sidecars},
         };
         cleanup_with(json_decrefp) json_t *list = json_array();
         struct exam e = {.k = k, .step = &k->round->step};

@@ -138,6 +138,12 @@ koperator:
 {{- if eq (.Values.waitExits | default "all") "dead" }}
 {{- $_ := set $config "wait.exits" "dead" }}
 {{- end }}
+{{- /* A new release holds no elections, and an upgraded one keeps its behaviour. `helm template` cannot tell. */}}
+{{- $installed := include "gate.installedConfig" . | fromYaml }}
+{{- $isNew := and (not $installed) (lookup "v1" "ServiceAccount" .Release.Namespace "") }}
+{{- if or $isNew (eq (get $installed "drain.slot.leaders.wait" | toString) "0") }}
+{{- $_ := set $config "drain.slot.leaders.wait" 0 }}
+{{- end }}
 {{- with .Values.leavingTaints }}
 {{- $_ := set $config "gate.leaving.taints" (join "," .) }}
 {{- end }}
