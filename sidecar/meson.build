@@ -47,6 +47,7 @@ sidecar_lib = static_library('sidecar', files(
         'driver/kafka/demoted_record.c',
         'driver/kafka/eligible.c',
         'driver/kafka/examine.c',
+        'driver/kafka/exposure_core.c',
         'driver/kafka/followers.c',
         'driver/kafka/followers_core.c',
         'driver/kafka/kafka.c',

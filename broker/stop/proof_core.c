@@ -36,13 +36,13 @@ static void note_silence(struct stop_proof *p, bool hangs)
         p->has_begun = true;
 }
 
-static void note_followers(struct stop_proof *p, int64_t leaders, int64_t unreplicated)
+static void note_followers(struct stop_proof *p, int64_t leaders, int64_t deleted, int64_t unreplicated)
 {
         if (leaders == PROOF_UNKNOWN)
                 return;
         /* Kafka has fenced the broker or held an election of its own. The truncated logs then look caught up.
          */
-        if (leaders < p->exposed)
+        if (leaders + deleted < p->exposed)
                 p->abandoned = PROOF_UNKNOWN;
         if (unreplicated != PROOF_UNKNOWN)
                 p->exposed = unreplicated > 0 ? leaders : 0;
@@ -59,12 +59,15 @@ void proof_note(struct stop_proof *p, const struct proof_event *ev, int64_t lead
         /* No earlier reading limits the loss, because a fenced leader still acknowledges acks=1 writes. */
         if (ev->is_fenced && proof_has_led(p, leaders))
                 p->abandoned = PROOF_UNKNOWN;
+        /* It may have been fenced before the first count, and truncates its records only when it returns. */
+        if (ev->runs_unregistered)
+                p->abandoned = PROOF_UNKNOWN;
         if (ev->source == PROOF_SIGHTING)
                 note_sighting(p, ev->seen);
         else if (ev->source == PROOF_SILENCE || ev->source == PROOF_HANG)
                 note_silence(p, ev->source == PROOF_HANG);
         else if (ev->source == PROOF_FOLLOWERS)
-                note_followers(p, ev->leaders, ev->unreplicated);
+                note_followers(p, ev->leaders, ev->deleted_leaders, ev->unreplicated);
 }
 
 void proof_merge(struct stop_proof *p, const struct stop_proof *other)

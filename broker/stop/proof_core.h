@@ -45,7 +45,9 @@ struct proof_event {
         /* With PROOF_FOLLOWERS: the broker's leaders, and the records that their followers lack. Both may be
          * PROOF_UNKNOWN. */
         int64_t leaders, unreplicated;
-        bool is_fenced; /* by Apache Kafka */
+        int64_t deleted_leaders; /* of `exposed`, those whose topics no longer exist */
+        bool is_fenced;          /* by Apache Kafka */
+        bool runs_unregistered;  /* the same, and its process still runs */
 };
 
 /* Call it only before the verdict, after which the broker is expected to leave. @leaders: the cluster's last

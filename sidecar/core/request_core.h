@@ -56,6 +56,7 @@ struct stop_request {
         char invocation_id[INVOCATION_ID_SIZE]; /* of its unit; may be empty */
 
         /* The client sets these for each call to a driver. They are neither sent nor saved. */
+        int32_t last_leaders;       /* with `queues`: the count in the previous response, or DRAIN_UNKNOWN */
         bool hurried;               /* only the approaching deadline set `force` */
         bool strict;                /* also reject a stop that is unsafe for good */
         bool queues;                /* the client is waiting, and polls steadily enough to keep a place */

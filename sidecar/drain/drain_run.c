@@ -116,6 +116,7 @@ static struct stop_request next_ask(const struct drain_run *run)
         bool by_policy = d->params.unsafe == DRAIN_UNSAFE_FORCE;
 
         ask.epoch = d->epoch;
+        ask.last_leaders = d->remaining;
         ask.deadline_ms = drain_limit_ms(d) - clock_mono_ms();
         ask.replace &= d->state == DRAIN_WAITING;
         ask.strict = d->params.unsafe == DRAIN_UNSAFE_REFUSE;
@@ -350,6 +351,8 @@ static void on_controller(const struct controller_result *res, void *userdata)
         run->status.queue = res->queue;
         run->status.unreplicated = unreplicated_from_json(res->json);
         ev.proof.is_fenced = shows_fencing(run, res);
+        ev.proof.runs_unregistered = json_is_true(json_object_get(res->json, "runs_unregistered"));
+        ev.proof.deleted_leaders = (int32_t)json_integer_value(json_object_get(res->json, "deleted_leaders"));
         if (res->affected)
                 run->status.affected = *res->affected;
         if (res->error < 0) {

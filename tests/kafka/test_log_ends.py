@@ -84,6 +84,63 @@ class LogEnds(unittest.TestCase):
             self.set_ends(100, 60, 60)
 
         self.assertEqual(self.wait_through(elect), ("records_at_risk", None))
+        history = json.loads(self.fleet.run(1, "drains", "--json").stdout)["drains"]
+        self.assertEqual(history[0]["gap"], "records_at_risk")
+
+    def test_a_deleted_topic_is_not_taken_for_an_election(self):
+        def delete():
+            """During a comparison, so that the next one finds all brokers informed."""
+            self.kafka.delete_topic("t")
+            return 60
+
+        self.assertEqual(self.wait_through(lambda: self.kafka.log_ends.update({3: delete})), (None, 0))
+
+    def test_a_protected_stop_claims_no_count_while_a_log_grows(self):
+        self.kafka.log_ends = dict.fromkeys((1, 2, 3), itertools.count(1).__next__)
+        record = json.loads(self.fleet.run(1, "drain", "--wait", "--before-stop", "--json").stdout)
+        self.assertEqual((record["gap"], record["records_at_risk"]), (None, None))
+
+    def test_a_successor_must_reach_a_recent_log_end(self):
+        marks = []
+
+        def leader():
+            marks.append(100 * (len(marks) + 1))
+            return marks[-1]
+
+        # The followers reach a mark at the seventh poll, which is within a second.
+        self.kafka.log_ends = {1: leader} | dict.fromkeys((2, 3), lambda: max(marks[-1] - 600, 0))
+        self.assertEqual(self.command("shutdown-broker", "--broker", "1").returncode, 75)
+
+    def test_an_order_is_taken_back_if_its_election_does_not_follow(self):
+        orders = []
+
+        def reorder(_broker, request):
+            orders.extend(topic["Partitions"][0]["Replicas"] for topic in request["Topics"] if topic["Name"] == "t")
+            self.set_ends(200 if orders else 100, 100, 100)
+            return {}
+
+        self.kafka.on_alterpartitionreassignments = reorder
+        self.assertEqual(self.fleet.run(1, "demote", 1, "--deadline", "1s").returncode, 75)
+        self.assertEqual(orders, [[2, 3, 1], [1, 2, 3]])
+
+    def test_a_demotion_stays_incomplete_if_its_successor_falls_out_of_the_isr(self):
+        def fall_out():
+            self.kafka.set_lagging(2, 3)
+            return 60
+
+        self.create_slot()
+        self.kafka.add_topic("__stepdown", [(4, 1)], self.kafka.configs["__stepdown"])
+        self.kafka.log_ends[2] = fall_out
+        result = self.fleet.run(1, "demote", 1, "--deadline", "8s")
+        self.assertEqual(result.returncode, 75, result)
+
+    def test_force_moves_a_leader_and_reports_the_records(self):
+        plan = self.fleet.dir / "plan.json"
+        plan.write_text(json.dumps({"partitions": [{"topic": "t", "partition": 0, "replicas": [3]}]}))
+        move = "reassign", "--execute", "--reassignment-json-file", plan
+        self.assertIn(b"--force", self.command(*move).stderr)
+        self.assertIn(b"lacks 40 records", self.command(*move, "--force").stderr)
+        self.assertEqual(self.kafka.requests["AlterPartitionReassignments"], 1)
 
     def fence_in_queue(self):
         """The stop's status, if its broker is fenced and returns with a truncated log."""

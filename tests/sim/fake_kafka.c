@@ -409,8 +409,10 @@ static enum step_outcome apply(struct fake_kafka *k, struct fake_client *c, bool
 
         if (!fake_has_controller(k, &k->now) || followers_to_elect(&c->view, b, &c->arena, &behind) < 0)
                 return STEP_FAILED;
-        measure(k, &behind);
-        followers_defer(&c->view, &behind, !restore, b);
+        if (!k->successors_trail)
+                measure(k, &behind);
+        if (!restore)
+                followers_defer(&c->view, &behind, b);
         for (const struct replica_order *o = b->orders; o < b->orders + b->n_orders; o++)
                 memcpy(k->now.partitions[index_of(o->topic)].order, restore ? o->before : o->after,
                        (size_t)o->n * sizeof(int32_t));
@@ -418,7 +420,8 @@ static enum step_outcome apply(struct fake_kafka *k, struct fake_client *c, bool
                 struct fake_partition *p =
                         &k->now.partitions[index_of(b->elections[i].partition->topic->name)];
 
-                if (can_lead(k, p, p->order[0]))
+                if (can_lead(k, p, p->order[0]) &&
+                    !followers_find(&c->view, &behind, b->elections[i].partition))
                         p->leader = p->order[0];
         }
         return STEP_OK;
@@ -491,6 +494,7 @@ enum step_outcome fake_perform(struct fake_kafka *k, struct fake_client *c, enum
                 if (followers_of_stop(&c->view, c->step.broker, &c->arena, &c->step.behind) < 0)
                         return STEP_FAILED;
                 measure(k, &c->step.behind);
+                c->step.logs_rest = true;
                 return STEP_OK;
         case STEP_PROBE:
                 c->step.led = fake_leaders(k, c->step.broker);

@@ -43,6 +43,7 @@ struct fake_kafka {
         bool may_reassign;
         bool settings_unknown;            /* STEP_ASSESS fails */
         bool quorum_without_times;        /* as before Kafka 3.3 */
+        bool successors_trail;            /* too far for an election, but not for a stop */
         enum step_outcome election_error; /* of STEP_ELECT; STEP_NOT_DONE: none */
         struct slot_state slot;
         int64_t slot_end;

@@ -124,6 +124,10 @@ static struct drain_event respond(struct member *m, const struct request *q)
                                              .ask = &c->ask,
                                              .local_stop = true};
         reply = fake_serve(k, c);
+        /* Exception: a check has not waited, so it cannot know that an outage began during the stop's wait.
+         */
+        if (c->step.judged && c->check.sum.prolongs > 0 && reply.state != STATE_CLUSTER_STOP)
+                predicted.gap = MAX(predicted.gap, (enum stop_gap)GAP_UNSAFE);
         /* While leaders move, there is no decision yet. */
         if (predicts && later.cause == predicted.cause && decision_of(&reply).decision != RULING_NONE)
                 judge_prediction(m, q, predicted, decision_of(&reply));

@@ -128,6 +128,65 @@ static void a_demotion_neither_elects_nor_prefers_a_replica_that_is_behind(void 
         assert_int_equal(fake_leaders(&kafka, 1), 0);
 }
 
+static void assert_first_after(enum driver_op op, int32_t first)
+{
+        clients[1].request = (struct driver_request){.op = op, .broker = 1, .ask = &clients[1].ask};
+        assert_int_equal(fake_serve(&kafka, &clients[1]).kind, REPLY_DEMOTION);
+        assert_int_equal(kafka.now.partitions[1].order[0], first);
+        assert_int_equal(kafka.now.partitions[1].leader, first);
+}
+
+static void a_demotion_and_its_undo_put_no_replica_first_without_an_election(void **state)
+{
+        struct fake_partition *p = &kafka.now.partitions[1], in_sync = kafka.now.partitions[0];
+
+        (void)state;
+        kafka.now.nodes[2].lacks = 0;
+        *p = in_sync;
+        fake_leave_isr(p, 2);
+        fake_leave_isr(p, 3);
+        assert_first_after(DRIVER_DEMOTE, 1);
+        *p = in_sync;
+        assert_first_after(DRIVER_DEMOTE_POLL, 2);
+        in_sync = *p;
+        fake_leave_isr(p, 1);
+        assert_first_after(DRIVER_DEMOTE_UNDO, 2);
+        *p = in_sync;
+        assert_first_after(DRIVER_DEMOTE_POLL, 1);
+}
+
+static void a_further_failure_does_not_protect_a_stop_that_has_waited(void **state)
+{
+        (void)state;
+        kafka.now.nodes[2].lacks = 0;
+        fake_leave_isr(&kafka.now.partitions[1], 3);
+        assert_waits(stop(1), CAUSE_REPLICAS);
+        fake_leave_isr(&kafka.now.partitions[1], 1);
+        assert_reply(stop(1), STATE_CLEARED, GAP_UNSAFE);
+}
+
+static void a_host_without_elections_overrides_the_policy_of_a_roll(void **state)
+{
+        (void)state;
+        clients[2].memory.back.leaders_ms = 120000;
+        assert_reply(stop(2), STATE_CLEARED, GAP_NONE);
+        clients[2].memory.back.leaders_ms = 0;
+        clients[2].request.local_stop = true;
+        (void)fake_serve(&kafka, &clients[2]);
+        assert_int_equal(slot_holder(&kafka.slot)->leaders_wait_ms, 0);
+}
+
+static void a_stop_leaves_followers_that_always_trail_to_kafka(void **state)
+{
+        (void)state;
+        kafka.now.nodes[2].lacks = 0;
+        kafka.successors_trail = clients[1].memory.drain_on_stop = true;
+        assert_reply(stop(1), STATE_DRAINING, GAP_NONE);
+        assert_reply(stop(1), STATE_DRAINING, GAP_NONE);
+        kafka.now_ms += 15000;
+        assert_reply(stop(1), STATE_CLEARED, GAP_NONE);
+}
+
 static void a_forced_or_hurried_stop_counts_the_records_and_elects_no_replica(void **state)
 {
         for (int i = 0; i < 4; i++) {
@@ -226,6 +285,10 @@ int main(void)
                 TEST(a_fencing_that_has_passed_is_told_from_a_preferred_election),
                 TEST(a_drain_moves_no_leader_before_the_records),
                 TEST(a_demotion_neither_elects_nor_prefers_a_replica_that_is_behind),
+                TEST(a_demotion_and_its_undo_put_no_replica_first_without_an_election),
+                TEST(a_further_failure_does_not_protect_a_stop_that_has_waited),
+                TEST(a_host_without_elections_overrides_the_policy_of_a_roll),
+                TEST(a_stop_leaves_followers_that_always_trail_to_kafka),
                 TEST(a_forced_or_hurried_stop_counts_the_records_and_elects_no_replica),
                 TEST(a_stop_in_a_cluster_shutdown_reports_the_records),
                 TEST(a_start_that_is_not_recorded_ends_the_shutdown_for_its_own_node),

@@ -94,6 +94,10 @@ class FakeLargeKafka:
             self.logs[broker][name] = wire.string(name, True) + compact(partitions) + wire.TAGS
         self.encoded[name] = self.encode_topic(name)
 
+    def delete_topic(self, name):
+        for topics in (*self.logs.values(), self.assignments, self.encoded):
+            topics.pop(name, None)
+
     def set_lagging(self, *brokers):
         """These brokers respond, but are in no ISR."""
         changed, self.lagging = self.lagging ^ set(brokers), set(brokers)

@@ -4,10 +4,12 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/json_get.h"
 #include "cli/common/admin_ask.h"
 #include "cli/common/json_out.h"
 #include "cli/common/verbs.h"
 #include "cli/drain/document_print.h"
+#include "cli/kafka/cluster.h"
 
 #define POLL_US  250000
 #define STALL_MS 1000
@@ -19,7 +21,7 @@ struct options {
         int32_t broker;
         int64_t for_ms, deadline_ms;
         const char *reason;
-        bool undo, leaving;
+        bool undo, leaving, force;
 };
 
 static const struct cli_option options[] = {
@@ -30,6 +32,7 @@ static const struct cli_option options[] = {
          "its host is about to go away: other stops count it as gone, and its own stop does not queue", 0, 0},
         {"undo", CLI_FLAG, offsetof(struct options, undo), NULL,
          "end the demotion and return the leaders; with --leaving, withdraw only that notice", 0, 0},
+        FORCE_MOVE_OPTION(offsetof(struct options, force)),
         {"deadline", CLI_DURATION_MS, offsetof(struct options, deadline_ms), "TIME",
          "how long to wait for the leaders to move (default 2min)", 0, 0},
         {"broker", CLI_INT32, offsetof(struct options, broker), "N", NULL, 0, INT32_MAX},
@@ -45,6 +48,26 @@ static const struct cli_exit_row exits[] = {
         {0, NULL},
 };
 
+static void warn_of_forced_moves(const char *verb, const json_t *response)
+{
+        long long moves = json_get_int(response, "forced_moves", 0);
+        const struct record_count lacking = unreplicated_from_json(response);
+        char records[32] = "unknown";
+
+        if (lacking.known)
+                (void)snprintf(records, sizeof(records), "at least %lld", (long long)lacking.n);
+        if (moves > 0)
+                (void)cli_fail(
+                        0, verb,
+                        "warning: forced %lld election%s; records at risk, unless written with acks=all: %s",
+                        moves, moves == 1 ? "" : "s", records);
+}
+
+static bool has_cause(const struct document *response)
+{
+        return json_get_text(response->json, "cause")[0];
+}
+
 /* Returns an exit status. *@last is the last response, or zeroed. */
 static int request_and_wait(const char *verb, const struct options *o, struct document *last)
 {
@@ -53,9 +76,11 @@ static int request_and_wait(const char *verb, const struct options *o, struct do
         struct driver_request request = {.op = o->undo ? DRIVER_DEMOTE_UNDO : DRIVER_DEMOTE,
                                          .broker = o->broker,
                                          .ask = &ask,
-                                         .leaving = o->leaving};
+                                         .leaving = o->leaving,
+                                         .forces_moves = o->force};
         int64_t until_ms = clock_mono_ms() + o->deadline_ms;
         struct admin_options quiet = o->where;
+        bool awaits_successor = o->force;
 
         stop_request_describe(&ask, o->reason, getenv("SUDO_USER") ?: user ? user->pw_name : "");
         quiet.json = false;
@@ -66,8 +91,11 @@ static int request_and_wait(const char *verb, const struct options *o, struct do
 
                 if (r == CLI_OK) {
                         document_move(last, &d);
+                        warn_of_forced_moves(verb, last->json);
                         request.op = DRIVER_DEMOTE_POLL;
-                        if (!last->progress.pending)
+                        /* A successor that falls out of the ISR during the wait does not complete it. */
+                        awaits_successor |= last->progress.pending && has_cause(last);
+                        if (!last->progress.pending && !(awaits_successor && has_cause(last)))
                                 return CLI_OK;
                 } else if (r != CLI_UNAVAILABLE) {
                         return r;
@@ -117,6 +145,11 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         r = request_and_wait(self->name, &o, &last);
         if (r != CLI_OK && r != CLI_INCOMPLETE)
                 return r;
+        if (r == CLI_INCOMPLETE && has_cause(&last))
+                (void)cli_fail(
+                        r, self->name,
+                        "%s; wait until it has caught up, or accept a loss of acks=1 records with --force",
+                        json_get_text(last.json, "cause"));
         if (o.where.json)
                 json_out_print(json_incref(last.json));
         else
@@ -126,7 +159,8 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 
 const struct cli_verb cli_verb_demote = {
         .name = "demote",
-        .synopsis = "BROKER [--for TIME] [--reason TEXT] [--leaving] [--undo]\n       [--json] [--endpoints "
+        .synopsis = "BROKER [--for TIME] [--reason TEXT] [--leaving] [--undo]\n       [--force] [--json] "
+                    "[--endpoints "
                     "URL,… | --bootstrap-server HOST:PORT,…]",
         .summary = "keep leadership off a broker that stays in service",
         .details = "The broker leads only what no other replica can. It stays in its ISRs, holds no drain "

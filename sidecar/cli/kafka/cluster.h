@@ -18,6 +18,7 @@ struct cluster_options {
         const char *bootstrap, *zookeeper, *command_config;
         int64_t timeout_ms;
         bool json;
+        bool force; /* see successors.h */
 };
 #define CLUSTER_DEFAULTS                                                                                     \
         {                                                                                                    \
@@ -45,6 +46,14 @@ struct cluster_options {
                                                                           0},                                \
         {                                                                                                    \
                 "json", CLI_FLAG, offsetof(type, m.json), NULL, "print one JSON document", 0, 0              \
+        }
+
+/* For a verb that can move a leader. */
+#define FORCE_MOVE_OPTION(offset)                                                                            \
+        {                                                                                                    \
+                "force", CLI_FLAG, offset, NULL,                                                             \
+                        "Apache Kafka: move a leader even if its successor lacks records, and report that",  \
+                        0, 0                                                                                 \
         }
 
 struct cluster {

@@ -118,20 +118,22 @@ static int elect_in_batches(struct cluster *c, enum elect_type type, const struc
         struct elect_leaders_response *joined = arena_alloc(&c->arena, 1, sizeof(*joined));
         struct elect_leaders_response_replica_election_result *topics =
                 arena_alloc(&c->arena, l->n + 1, sizeof(*topics));
+        struct znode_partition_list rest = {0}; /* of the batch, to be measured again */
         int16_t error = KAFKA_NONE;
         size_t n = 0;
 
         if (!joined || !topics)
                 return -ENOMEM;
-        for (size_t at = 0; at < l->n && error == KAFKA_NONE; at += PARTITIONS_PER_REQUEST) {
-                const struct znode_partition_list batch = partitions_batch(l, at);
+        for (size_t at = 0; at < l->n && error == KAFKA_NONE; at += rest.n > 0 ? 0 : PARTITIONS_PER_REQUEST) {
+                const struct znode_partition_list batch = rest.n > 0 ? rest : partitions_batch(l, at);
                 const struct elect_leaders_response *res = &(struct elect_leaders_response){0};
                 struct successors s = {.ready = batch};
-                int r = guard ? successors_split(c, guard, CHANGE_TO_PREFERRED, &batch, &s) : 0;
+                int r = guard ? successors_split(c, guard, &batch, &s) : 0;
 
                 if (r == 0 && s.ready.n > 0)
                         r = elect_batch(c, type, &s.ready, &res);
-                for (size_t i = 0; r == 0 && i < s.behind.n && n < l->n; i++)
+                rest = s.ready.n > 0 ? s.behind : (struct znode_partition_list){0};
+                for (size_t i = 0; r == 0 && rest.n == 0 && i < s.behind.n && n < l->n; i++)
                         r = report_behind(&c->arena, &s.behind.items[i], s.why[i], &topics[n++]);
                 if (r != 0)
                         return r;

@@ -1,6 +1,7 @@
 #include "cli/kafka/successors.h"
 
 #include <errno.h>
+#include <inttypes.h>
 
 #include "cli/kafka/partition_choice.h"
 #include "cli/kafka/zk_cluster.h"
@@ -9,6 +10,7 @@
 #include "wire/error.h"
 
 #define REQUEST_MS INT64_C(5000)
+#define OR_FORCE   ", or accept a loss of acks=1 records with --force"
 
 static int identify_by_request(struct cluster *c, bool *ret_is_kafka)
 {
@@ -98,7 +100,17 @@ static int add_candidates(const struct metadata_response *m, enum leader_change 
         return r;
 }
 
-static int measure(struct cluster *c, const struct metadata_response *m, struct lags *lags)
+/* Kafka then elects when the copy ends, so no mark would be recent. */
+static bool awaits_copy(enum leader_change change, const struct lags *lags)
+{
+        for (size_t i = 0; change == CHANGE_TO_ASSIGNED && i < lags->n; i++)
+                if (lags->items[i].follower == LAG_OUTSIDER)
+                        return true;
+        return false;
+}
+
+static int measure(struct cluster *c, const struct metadata_response *m, enum leader_change change,
+                   enum lag_goal goal, struct lags *lags)
 {
         struct lag_source from = {
                 .timeout_ms = MIN(c->o->timeout_ms, REQUEST_MS),
@@ -115,25 +127,58 @@ static int measure(struct cluster *c, const struct metadata_response *m, struct 
                                 (struct lag_broker){host, b->node_id, (uint16_t)b->port};
         }
         from.pool = c->kafka.pool;
-        return r < 0 ? r : lag_measure(&from, lags);
+        if (r < 0)
+                return r;
+        return awaits_copy(change, lags) ? lag_measure(&from, lags)
+                                         : lag_measure_successors(&from, c->o->force ? LAG_ONCE : goal, lags);
+}
+
+/* Removes the successors that may lead although they are not known to be caught up, and warns of them. */
+static void excuse(const struct cluster *c, struct lags *lags)
+{
+        bool has_unchecked = false;
+        size_t kept = 0;
+
+        for (const struct lag *l = lags->items; l < lags->items + lags->n; l++) {
+                /* The form with --zookeeper needs neither a login for the brokers nor a route to them. */
+                bool cannot_check = c->zk && l->leader_end == LAG_UNKNOWN;
+
+                if (!c->o->force && !cannot_check)
+                        lags->items[kept++] = *l;
+                else if (lag_records(l) == LAG_UNKNOWN)
+                        has_unchecked = true;
+                else
+                        (void)cli_fail(0, c->verb,
+                                       "warning: partition [%s,%" PRId32 "]: a successor lacks %" PRId64
+                                       " records, which its election drops",
+                                       l->topic, l->partition, lag_records(l));
+        }
+        lags->n = kept;
+        if (has_unchecked)
+                (void)cli_fail(0, c->verb,
+                               "warning: could not check that the new leaders have all records, so those "
+                               "written with acks=0 or acks=1 may be lost; the check needs access to the "
+                               "brokers (--command-config)");
 }
 
 static const char *explain(const struct lag *l, enum leader_change change)
 {
         if (l->leader_end == LAG_UNKNOWN)
                 return "cannot read the leader's log end; check that this host reaches the leader, and that "
-                       "the "
-                       "login of --command-config has Describe on the topic";
+                       "the login of --command-config has Describe on the topic" OR_FORCE;
         /* Below min.insync.replicas the high watermark stands still, so no retry would succeed. */
         if (l->follower == LAG_OUTSIDER && change == CHANGE_TO_ASSIGNED)
-                return "a replica outside the ISR could take over without the newest records; retry, or keep "
-                       "the "
-                       "leader among the replicas until the others are in sync";
-        return "the next leader is not known to have all records; retry when the replicas have caught up";
+                return "a replica outside the ISR could take over without the newest records; retry, keep "
+                       "the leader among the replicas until the others are in sync" OR_FORCE;
+        /* Kafka would reject even a forced election. */
+        if (l->follower == LAG_OUTSIDER)
+                return "the next leader is not in sync; retry when it has caught up";
+        return "the next leader is not known to have all records; retry when the replicas have caught "
+               "up" OR_FORCE;
 }
 
-int successors_split(struct cluster *c, const struct metadata_response *m, enum leader_change change,
-                     const struct znode_partition_list *l, struct successors *ret)
+static int split(struct cluster *c, const struct metadata_response *m, enum leader_change change,
+                 enum lag_goal goal, const struct znode_partition_list *l, struct successors *ret)
 {
         struct znode_partition *items = arena_alloc(&c->arena, 2 * l->n + 1, sizeof(*items));
         const char **why = arena_alloc(&c->arena, l->n + 1, sizeof(*why));
@@ -145,9 +190,11 @@ int successors_split(struct cluster *c, const struct metadata_response *m, enum 
                 r = add_candidates(m, change, l, i, &candidates);
         lags = (struct lags){(void *)candidates.data, candidates.len / sizeof(struct lag)};
         if (r == 0 && lags.n > 0)
-                r = measure(c, m, &lags);
+                r = measure(c, m, change, goal, &lags);
         if (r != 0)
                 return r;
+        if (lags.n > 0)
+                excuse(c, &lags);
         *ret = (struct successors){.ready.items = items, .behind.items = items + l->n, .why = why};
         for (size_t i = 0, at = 0; i < l->n; i++) {
                 struct znode_partition_list *to = &ret->ready;
@@ -161,11 +208,17 @@ int successors_split(struct cluster *c, const struct metadata_response *m, enum 
         return 0;
 }
 
+int successors_split(struct cluster *c, const struct metadata_response *m,
+                     const struct znode_partition_list *l, struct successors *ret)
+{
+        return split(c, m, CHANGE_TO_PREFERRED, LAG_ANY, l, ret);
+}
+
 static int require(struct cluster *c, const struct metadata_response *m, enum leader_change change,
                    const struct znode_partition_list *l)
 {
         struct successors s;
-        int r = successors_split(c, m, change, l, &s);
+        int r = split(c, m, change, LAG_ALL, l, &s);
 
         if (r != 0 || s.behind.n == 0)
                 return r;

@@ -1,5 +1,6 @@
 /* The guard of every subcommand that can move a leader of Apache Kafka, which elects any member of the ISR.
- * driver/kafka/lag_core.h defines "caught up". Main thread; errors are those of cluster_fail(). */
+ * driver/kafka/lag_core.h defines "caught up". With --force, and where --zookeeper cannot read a leader's log
+ * end, it only warns on stderr. Main thread; errors are those of cluster_fail(). */
 #pragma once
 
 #include "cli/kafka/cluster.h"
@@ -22,8 +23,9 @@ struct successors {
         struct znode_partition_list behind; /* a replica that may be elected is not known to be caught up */
         const char **why;                   /* for each of `behind`: the cause and the way out */
 };
-/* Reads the log ends for the sorted list @l. Send the request immediately afterwards. */
-int successors_split(struct cluster *c, const struct metadata_response *m, enum leader_change change,
+/* Reads the log ends for preferred elections in the sorted list @l. Send the request immediately afterwards.
+ * It returns as soon as one successor is caught up, so repeat it for the others while any is ready. */
+int successors_split(struct cluster *c, const struct metadata_response *m,
                      const struct znode_partition_list *l, struct successors *ret) must_check;
 
 /* For a request that cannot leave partitions out: -EBUSY with a message if one is behind. */

@@ -31,6 +31,7 @@ static const struct cli_option options[] = {
         {"stop-command", CLI_STRING, AT(stop_command), "COMMAND",
          "shell command that stops the brokers once they have no replicas (default: leave them running)", 0,
          0},
+        FORCE_MOVE_OPTION(AT(where.force)),
         COMMAND_CONFIG_OPTION(AT(where.command_config)),
         BOOTSTRAP_OPTIONS(AT(where.bootstrap), true),
         {"timeout", CLI_DURATION_MS, AT(where.timeout_ms), "TIME",

@@ -38,6 +38,7 @@ static const struct cli_option options[] = {
          0, 0},
         {"preserve-throttles", CLI_FLAG, AT(preserve_throttles), NULL,
          "with --verify or --cancel: keep the throttle after the last reassignment completes", 0, 0},
+        FORCE_MOVE_OPTION(AT(where.force)),
         CLUSTER_OPTIONS(struct reassign_options, where),
 };
 

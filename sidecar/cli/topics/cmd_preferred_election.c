@@ -31,6 +31,7 @@ static const struct cli_option options[] = {
          "the partitions, as {\"partitions\":[{\"topic\":\"t\",\"partition\":0}]} (default: all)", 0, 0},
         {"topic", CLI_STRING, AT(topic), "TOPIC", "all partitions of one topic", 0, 0},
         {"partition", CLI_INT32, AT(partition), "P", "with --topic: only this partition", 0, INT32_MAX},
+        FORCE_MOVE_OPTION(AT(where.force)),
         CLUSTER_OPTIONS(struct election_options, where),
 };
 

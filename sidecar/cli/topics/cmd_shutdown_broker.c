@@ -35,6 +35,7 @@ static const struct cli_option options[] = {
         {"num-retries", CLI_INT32, AT(num_retries), "N", "number of retries (default 0)", 0, INT32_MAX},
         {"retry-interval-ms", CLI_INT32, AT(retry_interval_ms), "MS",
          "delay between attempts (minimum and default 1000)", 0, INT32_MAX},
+        FORCE_MOVE_OPTION(AT(where.force)),
         CLUSTER_OPTIONS(struct shutdown_options, where),
 };
 

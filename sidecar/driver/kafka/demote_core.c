@@ -2,8 +2,8 @@
  * them.
  *
  * A partition's original order is saved before it is first changed. From then on, the order that it should
- * have follows from the original and the brokers' ranks alone. So demotions can begin and end in any
- * sequence, and any client repairs what another has left half done. */
+ * have follows from the original and the brokers' ranks, except that a new first replica needs an election.
+ * So demotions can begin and end in any sequence, and any client repairs what another has left half done. */
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
@@ -49,32 +49,65 @@ static const struct kafka_partition *partition_of(const struct step *s, const st
         return p;
 }
 
+static void put_first(int32_t *order, int32_t n, int32_t replica)
+{
+        for (int32_t i = n - 1; i > 0; i--)
+                if (order[i] == replica) {
+                        order[i] = order[i - 1];
+                        order[i - 1] = replica;
+                }
+}
+
+/* The replica to elect, given the @order by rank; or -1. */
+static int32_t choose_successor(const struct step *s, const struct kafka_partition *p,
+                                const int32_t *original, const int32_t *order)
+{
+        int32_t n = p->m->n_replicas, leader = p->m->leader_id;
+
+        /* A broker gets its leaders back with its place, unless its restart is still going on. */
+        if (!any_is_demoted(s, &leader, 1)) {
+                bool regains_place = order[0] == original[0] &&
+                                     (p->m->replicas[0] != order[0] || !any_is_demoted(s, original, n));
+                bool is_free = rank_of(s, order[0]) == RANK_NORMAL && !slot_held_by(s->slot, order[0]);
+
+                return regains_place && is_free && view_can_lead(s->view, p, order[0], leader) ? order[0]
+                                                                                               : -1;
+        }
+        for (int32_t i = 0; i < n && rank_of(s, order[i]) < rank_of(s, leader); i++)
+                if (view_can_lead(s->view, p, order[i], leader) && !step_active_drain(s, order[i]))
+                        return order[i];
+        return -1;
+}
+
+/* Kafka's rebalance elects the first replica as soon as it is in the ISR, however far behind it is. So
+ * without an election, only the leader may take that place. */
+static int32_t choose_first(const struct step *s, const struct kafka_partition *p, const int32_t *original,
+                            const int32_t *order)
+{
+        int32_t first = p->m->replicas[0], leader = p->m->leader_id;
+        /* An interrupted client has written the order, or the successor has failed since. */
+        bool lacks_election = any_is_demoted(s, &leader, 1) && first != original[0];
+
+        if (!partition_is_on(p, leader))
+                return first;
+        return leader == order[0] || rank_of(s, leader) < rank_of(s, first) || lacks_election ? leader
+                                                                                              : first;
+}
+
 /* Writes the order that @p should have. Returns whether its first replica should be elected. */
 static bool plan_partition(const struct step *s, const struct kafka_partition *p, const int32_t *original,
                            int32_t *order)
 {
-        int32_t n = p->m->n_replicas, leader = p->m->leader_id, at = 0;
+        int32_t n = p->m->n_replicas, at = 0, successor;
 
         for (int rank = RANK_NORMAL; rank <= RANK_DRAINED; rank++)
                 for (int32_t i = 0; i < n; i++)
                         if (rank_of(s, original[i]) == rank)
                                 order[at++] = original[i];
         assert(at == n && n > 0);
-        /* A broker gets its leaders back with its place, unless its restart is going to return them. */
-        if (!any_is_demoted(s, &leader, 1))
-                return order[0] == original[0] && (!has_order(p, order) || !any_is_demoted(s, original, n)) &&
-                       rank_of(s, order[0]) == RANK_NORMAL && !slot_held_by(s->slot, order[0]) &&
-                       view_can_lead(s->view, p, order[0], leader);
-        for (int32_t i = 0; i < n && rank_of(s, order[i]) < rank_of(s, leader); i++) {
-                int32_t successor = order[i];
-
-                if (!view_can_lead(s->view, p, successor, leader) || step_active_drain(s, successor))
-                        continue;
-                memmove(order + 1, order, (size_t)i * sizeof(*order));
-                order[0] = successor;
-                return true;
-        }
-        return false;
+        successor = choose_successor(s, p, original, order);
+        put_first(order, n, successor >= 0 ? successor : choose_first(s, p, original, order));
+        return successor >= 0;
 }
 
 /* --- the original orders --- */

@@ -49,8 +49,7 @@ int followers_to_elect(const struct kafka_view *v, const struct order_batch *b, 
         return r;
 }
 
-void followers_defer(const struct kafka_view *v, const struct lags *behind, bool with_orders,
-                     struct order_batch *b)
+void followers_defer(const struct kafka_view *v, const struct lags *behind, struct order_batch *b)
 {
         int32_t n_elections = 0, n_orders = 0;
 
@@ -58,11 +57,44 @@ void followers_defer(const struct kafka_view *v, const struct lags *behind, bool
                 if (!followers_find(v, behind, b->elections[i].partition))
                         b->elections[n_elections++] = b->elections[i];
         for (const struct replica_order *o = b->orders; o < b->orders + b->n_orders; o++)
-                if (!with_orders ||
-                    !followers_find(v, behind, view_partition(v, wire_str(o->topic), o->partition)))
+                if (!followers_find(v, behind, view_partition(v, wire_str(o->topic), o->partition)))
                         b->orders[n_orders++] = *o;
         b->n_elections = n_elections;
         b->n_orders = n_orders;
+}
+
+struct forced_elections followers_force(int32_t broker, struct lags *behind)
+{
+        struct forced_elections forced = {0};
+        size_t kept = 0;
+
+        for (const struct lag *l = behind->items; l < behind->items + behind->n; l++) {
+                /* The batch also serves other demotions, whose loss no operator has accepted. */
+                if (l->leader != broker && l->follower != broker) {
+                        behind->items[kept++] = *l;
+                        continue;
+                }
+                forced.n++;
+                forced.records = lag_add(forced.records, lag_records(l));
+        }
+        behind->n = kept;
+        return forced;
+}
+
+int followers_own_logs(const struct kafka_view *v, int32_t broker, bool is_drained, struct arena *arena,
+                       struct lags *ret)
+{
+        int r = reserve(arena, (size_t)view_tally(v, broker).replicas, ret);
+
+        for (const struct kafka_partition *p = v->partitions; r == 0 && p < v->partitions + v->n_partitions;
+             p++) {
+                if (!partition_is_on(p, broker) || p->m->n_replicas < 2 || p == view_slot_partition(v) ||
+                    (!is_drained && p->m->leader_id != broker))
+                        continue;
+                add(ret, v, p, broker);
+                ret->items[ret->n - 1].leader = broker;
+        }
+        return r;
 }
 
 /* Only a restart gives that leader the gate's new credentials, so waiting for its log ends would keep every
@@ -160,8 +192,7 @@ static void add_successors(struct shortfall *sum, const struct lag *lags, int32_
                 most = MAX(most, lag_records(l));
                 sum->may_be_more |= lag_is_growing(l);
         }
-        if (sum->records == LAG_UNKNOWN || __builtin_add_overflow(sum->records, most, &sum->records))
-                sum->records = LAG_UNKNOWN;
+        sum->records = lag_add(sum->records, most);
 }
 
 struct shortfall followers_judge(const struct kafka_view *v, int32_t broker, const struct lags *behind)

@@ -10,9 +10,20 @@
 /* The replicas that the elections of @b would make leaders. -ENOMEM. */
 int followers_to_elect(const struct kafka_view *v, const struct order_batch *b, struct arena *arena,
                        struct lags *ret) must_check;
-/* Removes the elections of the successors that are @behind from @b, and @with_orders their new orders too. */
-void followers_defer(const struct kafka_view *v, const struct lags *behind, bool with_orders,
-                     struct order_batch *b);
+/* Removes the elections of the successors that are @behind from @b, with their new orders. */
+void followers_defer(const struct kafka_view *v, const struct lags *behind, struct order_batch *b);
+
+struct forced_elections {
+        int32_t n;
+        int64_t records; /* that their successors lack, or LAG_UNKNOWN */
+};
+/* For --force: removes the elections from or to @broker from @behind, and counts them. */
+struct forced_elections followers_force(int32_t broker, struct lags *behind);
+
+/* The logs on @broker, as its `leader`, that its stop can truncate: those that it leads, or all if it
+ * @is_drained, because it may have led any. -ENOMEM. */
+int followers_own_logs(const struct kafka_view *v, int32_t broker, bool is_drained, struct arena *arena,
+                       struct lags *ret) must_check;
 
 /* The replicas on @broker that follow in an ISR. It is back when all are caught up. -ENOMEM. */
 int followers_on(const struct kafka_view *v, int32_t broker, struct arena *arena, struct lags *ret)

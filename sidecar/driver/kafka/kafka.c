@@ -141,6 +141,7 @@ static void destroy(void *state)
         (void)kafka_readings_free(((struct kafka *)state)->readings);
         free(((struct kafka *)state)->bootstrap);
         json_decref(((struct kafka *)state)->setback.reply.body);
+        json_decref(((struct kafka *)state)->exposed);
         free(state);
 }
 

@@ -36,6 +36,9 @@ struct kafka_round {
         struct node_probe first_address; /* how its request has failed, if kafka_bootstrap() has */
         bool store_responds;             /* kafka_probe_store() has succeeded */
         bool reads_all_lagging;          /* kafka_load_min_isr() includes every under-replicated topic */
+        struct forced_elections forced;
+        struct reason deferral;    /* why an election was not held; may be empty */
+        bool lacks_fetch_settings; /* of a follower that is behind */
         struct reason slot_trouble;
         struct kafka_failure {
                 int error;
@@ -61,6 +64,7 @@ struct kafka {
         unsigned turn;           /* rotates the broker that supplies the view */
         int32_t local_id;        /* of the broker at the first address, if it is on this host; or -1 */
         struct reason local_why; /* why local_id cannot be found; empty: not tried yet */
+        json_t *exposed;         /* see exposure_core.h; may be NULL */
         bool slot_topic_verified;
         int64_t trim_after_ms; /* of the slot's topic */
         struct kafka_node
@@ -171,8 +175,10 @@ bool kafka_read_certificate(struct kafka *k, const struct kafka_address *at, str
 
 /* STEP_COMPARE. */
 int kafka_compare_logs(struct kafka *k) must_check;
-/* See followers_defer(). */
-int kafka_defer_elections(struct kafka *k, struct order_batch *b, bool with_orders) must_check;
+/* The successors in @b that must not be elected now. Send the other elections immediately. */
+int kafka_find_unfit(struct kafka *k, const struct order_batch *b, struct lags *ret) must_check;
+/* Says why their leaders stay. @unfit is not empty. */
+void kafka_report_unfit(struct kafka *k, const struct lags *unfit);
 /* The replicas on @broker that are in the ISR, but not caught up. */
 int kafka_find_lag(struct kafka *k, int32_t broker, struct lags *ret) must_check;
 /* lag_read() at the view's brokers that respond. */
@@ -264,8 +270,8 @@ int slot_read_orders(struct kafka *k) must_check;
 /* --- orders.c: replica orders and elections --- */
 
 int kafka_check_alter_right(struct kafka *k) must_check;
-/* Writes the new orders of @b, or its previous ones, and elects the successors that are caught up. Afterwards
- * @b has only what was requested. */
+/* Writes the new orders of @b, or its previous ones, and elects the successors that are caught up. A new
+ * order stays only with its election. Afterwards @b has only what was requested. */
 int kafka_apply(struct kafka *k, struct order_batch *b, bool restore) must_check;
 /* STEP_REPAIR. */
 int kafka_move_slot(struct kafka *k, const int32_t *replicas, int32_t n) must_check;

@@ -191,21 +191,59 @@ static int await_followers(const struct lag_source *from, int64_t until_ms, stru
         return r;
 }
 
-int lag_measure(const struct lag_source *from, struct lags *lags)
+/* Reads the marks, and gives the followers @limit_ms to reach them. */
+static int measure_within(const struct lag_source *from, int64_t limit_ms, struct lags *lags,
+                          int64_t *marked_ms)
 {
-        int64_t marked_ms;
         int r;
 
         for (size_t i = 0; i < lags->n; i++)
                 lags->items[i].leader_end = LAG_UNKNOWN;
         r = lag_read(from, LAG_LEADER_END, lags);
-        marked_ms = clock_mono_ms();
+        *marked_ms = clock_mono_ms();
         if (r == 0)
                 r = drop_caught_up(from, lags);
-        if (r == 0)
-                r = await_followers(from, marked_ms + copying_limit_ms(COPYING_FETCH_WAIT_MS), lags);
-        if (r == 0 && lags->n > 0 && from->fetch_wait_ms)
-                r = await_followers(
-                        from, marked_ms + copying_limit_ms(from->fetch_wait_ms(lags, from->userdata)), lags);
-        return r;
+        return r < 0 ? r : await_followers(from, *marked_ms + limit_ms, lags);
+}
+
+static int64_t extended_limit_ms(const struct lag_source *from, const struct lags *behind)
+{
+        return copying_limit_ms(from->fetch_wait_ms ? from->fetch_wait_ms(behind, from->userdata) : 0);
+}
+
+int lag_measure(const struct lag_source *from, struct lags *lags)
+{
+        int64_t marked_ms;
+        int r = measure_within(from, copying_limit_ms(COPYING_FETCH_WAIT_MS), lags, &marked_ms);
+
+        return r < 0 || lags->n == 0 ? r
+                                     : await_followers(from, marked_ms + extended_limit_ms(from, lags), lags);
+}
+
+int lag_measure_successors(const struct lag_source *from, enum lag_goal goal, struct lags *lags)
+{
+        size_t n = lags->n, size = n * sizeof(*lags->items);
+        cleanup_with(freep) struct lag *all = malloc(size + 1);
+        int64_t began_ms = clock_mono_ms(), limit_ms = 0, marked_ms;
+        bool may_repeat = true;
+
+        if (!all)
+                return -ENOMEM;
+        memcpy(all, lags->items, size);
+        for (;;) {
+                int64_t read_ms = clock_mono_ms();
+                int r = measure_within(from, LAG_ELECTION_MS, lags, &marked_ms);
+                bool is_met = lags->n == 0 || (goal == LAG_ANY && lags->n < n);
+                bool is_over = limit_ms > 0 && read_ms - began_ms >= limit_ms;
+                /* A slow response ages the marks too. A cluster that is always slow has no newer ones. */
+                bool is_outdated = may_repeat && clock_mono_ms() - read_ms > 2 * LAG_ELECTION_MS;
+
+                if (r < 0 || goal == LAG_ONCE || ((is_met || is_over) && !is_outdated))
+                        return r;
+                may_repeat &= !is_met && !is_over;
+                if (limit_ms == 0)
+                        limit_ms = extended_limit_ms(from, lags);
+                memcpy(lags->items, all, size);
+                lags->n = n;
+        }
 }

@@ -1,5 +1,5 @@
 /* Reads the log ends that lag_core.h judges. Every request that can move a leader of Apache Kafka is preceded
- * by lag_measure(). It blocks on the pool's thread, and needs the ACL Describe on the topics. */
+ * by one of these measurements. It blocks on the pool's thread, and needs the ACL Describe on the topics. */
 #pragma once
 
 #include "client/kpool.h"
@@ -30,3 +30,13 @@ int lag_read(const struct lag_source *from, enum lag_reading what, struct lags *
 /* Removes the followers that are caught up from @lags, and keeps the order of the others. A request that
  * fails leaves its offsets unknown, so its followers remain. -ENOMEM, -ECANCELED. */
 int lag_measure(const struct lag_source *from, struct lags *lags) must_check;
+
+/* When lag_measure_successors() stops waiting for the time limit. */
+enum lag_goal {
+        LAG_ONCE, /* after the first reading */
+        LAG_ANY,  /* when a follower is caught up, so that its election does not wait for the others */
+        LAG_ALL,
+};
+/* Like lag_measure(), for an election that follows immediately. It reads new marks every LAG_ELECTION_MS
+ * while it waits, and only the last reading counts. */
+int lag_measure_successors(const struct lag_source *from, enum lag_goal goal, struct lags *lags) must_check;

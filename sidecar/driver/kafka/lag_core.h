@@ -14,6 +14,9 @@
 /* As a follower: a replica outside the ISR. It may come to lead with no more than the high watermark. */
 #define LAG_OUTSIDER (-1)
 
+/* An election drops what was written after its mark, so a successor has only this long to reach it. */
+#define LAG_ELECTION_MS 100
+
 /* One follower of one partition. */
 struct lag {
         const char *topic;
@@ -45,6 +48,12 @@ static inline int64_t lag_records(const struct lag *l)
         if (l->leader_end < 0 || l->follower_end < 0)
                 return LAG_UNKNOWN;
         return l->leader_end > l->follower_end ? l->leader_end - l->follower_end : 0;
+}
+
+/* The sum of two counts, either of which may be LAG_UNKNOWN. */
+static inline int64_t lag_add(int64_t a, int64_t b)
+{
+        return a < 0 || b < 0 || a > INT64_MAX - b ? LAG_UNKNOWN : a + b;
 }
 
 static inline bool lag_is_caught_up(const struct lag *l)

@@ -11,6 +11,8 @@
 #include "wire/error.h"
 #include "wire/list_offsets.h"
 
+#define ELECTION_ROUNDS 8 /* for one batch; the next step plans the rest again */
+
 static int read_reorder_results(struct kafka *k, const struct alter_partition_reassignments_response *res)
 {
         int r = kafka_error(k, res->error_code, "AlterPartitionReassignments", "Alter", NULL);
@@ -100,19 +102,77 @@ static int elect(struct kafka *k, const struct succession *list, int32_t n)
         return r < 0 ? r : kafka_error(k, res.error_code, "ElectLeaders", "Alter", NULL);
 }
 
+/* Moves the elections that are not @unfit from @rest to @held, and requests them. */
+static int elect_fit(struct kafka *k, const struct lags *unfit, struct order_batch *rest,
+                     struct order_batch *held)
+{
+        int32_t first = held->n_elections, kept = 0;
+
+        for (const struct succession *e = rest->elections; e < rest->elections + rest->n_elections; e++)
+                if (followers_find(&k->round->view, unfit, e->partition))
+                        rest->elections[kept++] = *e;
+                else
+                        held->elections[held->n_elections++] = *e;
+        rest->n_elections = kept;
+        return elect(k, held->elections + first, held->n_elections - first);
+}
+
+/* Gives the partitions of the @unfit successors the orders that the view shows. It overwrites @b. */
+static int take_back(struct kafka *k, const struct lags *unfit, struct order_batch *b)
+{
+        const struct kafka_view *v = &k->round->view;
+        int32_t n = 0;
+
+        for (const struct replica_order *o = b->orders; o < b->orders + b->n_orders; o++) {
+                const struct kafka_partition *p = view_partition(v, wire_str(o->topic), o->partition);
+
+                if (!followers_find(v, unfit, p))
+                        continue;
+                b->orders[n] = *o;
+                b->orders[n++].before = p->m->replicas;
+        }
+        return n > 0 ? reorder(k, b->orders, n, true) : 0;
+}
+
+/* Elects each successor as soon as it is caught up, so that none waits for another with an ageing mark. */
+static int elect_in_rounds(struct kafka *k, struct order_batch *b, bool restore)
+{
+        struct order_batch *rest = arena_alloc(&k->arena, 1, sizeof(*rest));
+        struct lags unfit = {0};
+        int r = 0, undone;
+
+        if (!rest)
+                return -ENOMEM;
+        *rest = *b;
+        b->n_elections = 0;
+        for (int i = 0; r == 0 && i < ELECTION_ROUNDS && rest->n_elections > 0; i++) {
+                r = kafka_find_unfit(k, rest, &unfit);
+                if (r < 0 || unfit.n == (size_t)rest->n_elections)
+                        break;
+                r = elect_fit(k, &unfit, rest, b);
+        }
+        if (r == 0 && unfit.n > 0)
+                kafka_report_unfit(k, &unfit);
+        undone = restore ? 0 : take_back(k, &unfit, rest);
+        return r < 0 ? r : undone;
+}
+
 int kafka_apply(struct kafka *k, struct order_batch *b, bool restore)
 {
-        /* Kafka's own rebalance elects the first replica, so only an original order may begin with one that
-         * is behind. */
-        int r = b->n_orders > 0 && !restore ? kafka_defer_elections(k, b, true) : 0;
+        struct lags unfit = {0};
+        /* Kafka's own rebalance elects the first replica, so only the order from before a drain may begin
+         * with one that is behind. */
+        int r = b->n_orders > 0 && !restore ? kafka_find_unfit(k, b, &unfit) : 0;
 
+        if (r == 0 && unfit.n > 0) {
+                followers_defer(&k->round->view, &unfit, b);
+                if (b->n_elections == 0)
+                        kafka_report_unfit(k, &unfit);
+        }
         if (r == 0 && b->n_orders > 0)
                 r = reorder(k, b->orders, b->n_orders, restore);
         /* A reordering can take seconds, so the elections need log ends of their own. */
-        if (r == 0)
-                r = kafka_defer_elections(k, b, false);
-
-        return r == 0 && b->n_elections > 0 ? elect(k, b->elections, b->n_elections) : r;
+        return r < 0 ? r : elect_in_rounds(k, b, restore);
 }
 
 int kafka_revert(struct kafka *k, const struct order_batch *b)

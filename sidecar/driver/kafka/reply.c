@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "controller/model/stop_check_json.h"
+#include "driver/kafka/exposure_core.h"
 #include "driver/kafka/kafka.h"
 
 /* --- messages --- */
@@ -345,7 +346,10 @@ static json_t *state_json(struct kafka *k)
         bool moving = h && h->demote && s->reply.state != STATE_CLEARED;
         struct reason gap;
 
-        if (s->reply.ruling.decision == RULING_GO && !stop_cause_is_exit(s->reply.ruling.cause))
+        if (s->reply.state == STATE_DRAINING && k->round->deferral.text[0])
+                reason_format(&gap, "%.400s: slow the producers down, or %s", k->round->deferral.text,
+                              force_advice(s));
+        else if (s->reply.ruling.decision == RULING_GO && !stop_cause_is_exit(s->reply.ruling.cause))
                 describe_gap(k, s->reply.ruling.gap, &gap);
         else
                 kafka_describe(k, s->reply.ruling.cause, &gap);
@@ -369,6 +373,9 @@ static json_t *wait_json(struct kafka *k)
         kafka_describe(k, s->reply.ruling.cause, &cause);
         if (!for_slot && s->access == SLOT_UNUSABLE)
                 describe_slot(k->round, &more);
+        else if (stop_cause_is_lag(s->reply.ruling.cause) && k->round->lacks_fetch_settings)
+                reason_format(&more, "if you have raised replica.fetch.min.bytes, grant DescribeConfigs on "
+                                     "the cluster, so that the stop allows for it");
         else if (s->reply.ruling.cause != CAUSE_LAST_REPLICA)
                 exit_explain(s->exit, s->exit_finding, &more);
         reason_format(&both, "%.380s%s%.380s", cause.text, cause.text[0] && more.text[0] ? "; " : "",
@@ -395,6 +402,33 @@ static void add_records(const struct step *s, json_t *body)
                 (void)json_object_set_new(body, "records_at_risk", json_integer(lack.records));
 }
 
+/* What the client needs to judge the leaders that the broker has lost. */
+static void add_losses(struct kafka *k, json_t *body)
+{
+        const struct step *s = &k->round->step;
+        int64_t records = step_shortfall(s).records;
+
+        if (step_shows_fencing(s))
+                (void)json_object_set_new(body, "fenced", json_true());
+        if (step_stops_unregistered(s))
+                (void)json_object_set_new(body, "runs_unregistered", json_true());
+        if (s->deleted_leaders > 0)
+                (void)json_object_set_new(body, "deleted_leaders", json_integer(s->deleted_leaders));
+        /* The client counts from the same response. A gate keeps no proof. */
+        if (records != LAG_UNKNOWN && !s->client->is_gate) {
+                json_decref(k->exposed);
+                k->exposed = records > 0 ? exposure_list(s->view, s->broker) : NULL;
+        }
+}
+
+static int reject_unknown(struct kafka *k)
+{
+        int r = kafka_reject_unknown(k);
+
+        add_losses(k, k->reply->body);
+        return r;
+}
+
 static int respond(struct kafka *k, int status, json_t *body)
 {
         const struct step *s = &k->round->step;
@@ -402,8 +436,7 @@ static int respond(struct kafka *k, int status, json_t *body)
 
         (void)json_object_set_new(body, "queue", queue_to_json(&queue));
         add_records(s, body);
-        if (step_shows_fencing(s))
-                (void)json_object_set_new(body, "fenced", json_true());
+        add_losses(k, body);
         return worker_respond(k->reply, status, ruling_add_json(body, s->reply.ruling));
 }
 
@@ -433,13 +466,44 @@ static int fail(struct kafka *k, enum step_action action)
         return f->error;
 }
 
-static json_t *demotion_json(const struct step *s)
+/* The followers of a slow leader keep leaving the ISR, and no election is planned while they are out. */
+static void describe_absent_successor(const struct step *s, struct reason *ret)
 {
-        const struct kafka_node *n = view_node(s->view, s->broker);
+        const struct kafka_view *v = s->view;
 
-        return demotion_progress_json(
+        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
+                for (int32_t i = 0; p->m->leader_id == s->broker && i < p->m->n_replicas; i++) {
+                        int32_t id = p->m->replicas[i];
+                        bool copies = partition_is_behind(p, id) && node_serves(view_node(v, id)) &&
+                                      !partition_is_lost(v, p, id);
+
+                        if (!copies || step_rank(s, id) >= step_rank(s, s->broker))
+                                continue;
+                        reason_format(ret, "broker %" PRId32 " is not in the ISR of %s-%" PRId32, id,
+                                      p->topic->name, p->m->partition_index);
+                        return;
+                }
+        }
+}
+
+static json_t *demotion_json(const struct kafka_round *round)
+{
+        const struct step *s = &round->step;
+        const struct kafka_node *n = view_node(s->view, s->broker);
+        json_t *body = demotion_progress_json(
                 &(struct demotion_progress){s->broker, n ? n->leaders : 0, s->reply.pending},
                 &s->slot->demoted.brokers, step_cluster_time(s));
+        struct reason cause = round->deferral;
+
+        if (!s->reply.pending)
+                describe_absent_successor(s, &cause);
+        if (cause.text[0])
+                (void)json_object_set_new(body, "cause", text_json(cause.text));
+        if (round->forced.n > 0)
+                (void)json_object_set_new(body, "forced_moves", json_integer(round->forced.n));
+        if (round->forced.n > 0 && round->forced.records != LAG_UNKNOWN)
+                (void)json_object_set_new(body, "unreplicated_records", json_integer(round->forced.records));
+        return body;
 }
 
 int kafka_reply(struct kafka *k)
@@ -462,12 +526,12 @@ int kafka_reply(struct kafka *k)
         case REPLY_NO_CONTROLLER:
                 return kafka_fail(k, -EHOSTDOWN, "%s", stop_cause_text(CAUSE_NO_CONTROLLER));
         case REPLY_UNKNOWN_NODE:
-                return kafka_reject_unknown(k);
+                return reject_unknown(k);
         case REPLY_NEEDS_ID:
                 return kafka_fail(k, -EDESTADDRREQ,
                                   "cannot determine the broker ID until it responds: set broker.id");
         case REPLY_DEMOTION:
-                return worker_respond(k->reply, DRIVER_OK, demotion_json(s));
+                return worker_respond(k->reply, DRIVER_OK, demotion_json(k->round));
         case REPLY_DEMOTIONS_FULL:
                 return kafka_fail(k, -EPERM, DEMOTIONS_FULL);
         case REPLY_ORIGINALS_FULL:

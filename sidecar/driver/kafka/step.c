@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "driver/kafka/exposure_core.h"
 #include "driver/kafka/kafka.h"
 
 #define NEW_TOPIC_MS 100 /* its leader needs a moment, for which the next step's read waits */
@@ -25,6 +26,8 @@ static int load_view(struct kafka *k)
                 if (h->left_ms != 0 && h->registered)
                         avoid = h->broker;
         r = kafka_load_view(k, avoid);
+        if (r >= 0)
+                round->step.deleted_leaders = exposure_count_deleted(&round->view, k->exposed);
         slot_for_each_holder (h, &round->slot) {
                 struct kafka_node *n = view_node(&round->view, h->broker);
 

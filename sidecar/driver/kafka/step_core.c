@@ -304,6 +304,14 @@ static bool was_displaced(const struct step *s, int32_t node)
         return false;
 }
 
+static bool has_waited(struct step *s)
+{
+        const struct stop_request *ask = s->request->ask;
+
+        return ask && ask->drain_id[0] &&
+               strcmp(step_evidence(s->client, s->broker, s->now_ms)->waited, ask->drain_id) == 0;
+}
+
 void step_judge(struct step *s)
 {
         /* Two leaving nodes, or one and a holder, would wait for each other. The slot orders them instead. */
@@ -322,6 +330,7 @@ void step_judge(struct step *s)
                 stops |= was_displaced(s, n->id);
                 n->departing = stops || (heeds_notices && step_rank(s, n->id) == RANK_LEAVING);
         }
+        s->view->stop_has_waited = has_waited(s);
         view_check(s->view, s->broker, s->check);
         never_safe =
                 s->check->sum.doomed > 0 || s->check->quorum == STOP_WAIT_NEVER || s->check->quorum_unknown;

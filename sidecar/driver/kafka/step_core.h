@@ -45,7 +45,7 @@ enum step_action {
         STEP_REPAIR,  /* reassign the slot's topic to `slot_replicas` */
         STEP_ASSESS,  /* fill `own`, `may_elect_others` and the settings; clear a silent node's `contact` */
         STEP_CONFIRM, /* clear `contact` and `caught_up` of nodes that give no new sign of life */
-        STEP_COMPARE, /* set `behind` */
+        STEP_COMPARE, /* set `behind` and `logs_rest` */
         STEP_MAY_ALTER,
         STEP_REASSIGNMENTS,   /* add them to the view */
         STEP_APPLY_DRAIN,     /* apply `batch` */
@@ -170,6 +170,9 @@ struct step_client {
                 int64_t used_ms; /* 0: the entry is free */
                 struct evidence silent, behind, orphaned;
                 struct exit_watch cure;
+                char waited[DRAIN_TEXT_MAX]; /* its last drain that has waited for replicas */
+                /* Since when the drain with that grant has found no successor to elect; 0: it has. */
+                int64_t deferred_ms, deferred_grant_ms;
         } watched[STEP_WATCHED];
         struct step_slotless { /* what replaces the slot while its stop lacks it */
                 struct exit_watch watch;
@@ -211,7 +214,9 @@ struct step {
         struct kafka_tally own;  /* by the node itself */
         /* Only for a stall: a partition whose ISR has only this node also has an eligible leader replica. */
         bool may_elect_others;
-        struct lags behind; /* those of followers_of_stop() that are not caught up */
+        struct lags behind;      /* those of followers_of_stop() that are not caught up */
+        bool logs_rest;          /* no log of followers_own_logs() has grown meanwhile */
+        int32_t deleted_leaders; /* see exposure_count_deleted() */
         int32_t led;
         bool successors_serve;
         struct replica_order *saved;
@@ -278,6 +283,10 @@ void step_judge(struct step *s);
 struct stop_facts step_facts(struct step *s);
 /* What STEP_COMPARE has found. Before that, the records are unknown. */
 struct shortfall step_shortfall(const struct step *s);
+/* Whether the reply may count the records at risk, for which `logs_rest` is worth a wait. */
+bool step_may_count_records(const struct step *s);
+/* Whether this host stops a broker that runs but is not registered, and no earlier stop explains that. */
+bool step_stops_unregistered(const struct step *s);
 /* Whether Kafka has fenced the request's broker, provided that it had leaders in the previous view. */
 bool step_shows_fencing(const struct step *s);
 /* The evidence for an exit of @node that the client has timed. */

@@ -4,10 +4,12 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "stop/outcome_core.h"
 #include "stop/ruling_json.h"
 #include "driver/kafka/step_internal.h"
 
-#define ANNOUNCE_MS   5000 /* every sidecar reads the slot within this time */
+#define ANNOUNCE_MS   5000  /* every sidecar reads the slot within this time */
+#define DEFERRAL_MS   15000 /* how long a stop tries to elect followers that stay slightly behind */
 #define REDECLARE_MS  60000
 #define FORCE_WAIT_MS 15000 /* outlasts the election of a leader or a controller */
 
@@ -138,6 +140,9 @@ static int obey(struct step *s, struct ruling ruling)
                 return step_reply(s, (struct step_reply){.kind = REPLY_REJECT, .ruling = ruling});
         if (s->access == SLOT_READ)
                 s->client->slotless.watch = (struct exit_watch){0};
+        if (ruling.cause == CAUSE_REPLICAS || ruling.cause == CAUSE_SPARE_BEHIND)
+                text_copy(step_evidence(s->client, s->broker, s->now_ms)->waited, DRAIN_TEXT_MAX,
+                          ask_of(s)->drain_id);
         s->reply = (struct step_reply){.kind = REPLY_WAIT, .ruling = ruling};
         if (!must_release(s, ruling.cause))
                 return step_keep_place(s);
@@ -397,6 +402,9 @@ static void renew(struct step *s, struct slot_drain *h)
         h->forced = is_forced(s);
         h->settle_ms = MAX(h->settle_ms, s->client->back.settle_ms);
         h->leaders_wait_ms = MAX(h->leaders_wait_ms, s->client->back.leaders_ms);
+        /* A roll without a configuration must not bring elections to an installation that holds none. */
+        if ((s->request->local_stop || s->client->is_gate) && s->client->back.leaders_ms == 0)
+                h->leaders_wait_ms = 0;
         if (s->request->local_stop)
                 memcpy(h->host, s->client->host, sizeof(h->host));
 }
@@ -439,6 +447,20 @@ static int claim(struct step *s, bool demote)
         return STEP_WRITE_GRANT;
 }
 
+/* The history also has what Kafka has dropped during the wait, as the client's own record will. */
+static enum stop_gap gap_for_history(const struct step *s, struct ruling ruling)
+{
+        struct stop_evidence e = {.ending = ENDING_COMPLETED, .ruling = ruling, .proof = ask_of(s)->proof};
+        const struct proof_event now = {.source = PROOF_FOLLOWERS,
+                                        .leaders = s->remaining,
+                                        .deleted_leaders = s->deleted_leaders,
+                                        .is_fenced = step_shows_fencing(s),
+                                        .runs_unregistered = step_stops_unregistered(s)};
+
+        proof_note(&e.proof, &now, ask_of(s)->queues ? ask_of(s)->last_leaders : PROOF_UNKNOWN);
+        return stop_outcome_of(&e).gap;
+}
+
 static int give_verdict(struct step *s, enum step_state verdict)
 {
         struct slot_drain *h = own_drain(s);
@@ -457,7 +479,7 @@ static int give_verdict(struct step *s, enum step_state verdict)
         if (h->ready_ms == 0)
                 h->ready_ms = SLOT_NOW;
         h->remaining = s->remaining;
-        text_copy(h->gap, sizeof(h->gap), stop_gap_name(ruling.gap) ?: "");
+        text_copy(h->gap, sizeof(h->gap), stop_gap_name(gap_for_history(s, ruling)) ?: "");
         renew(s, h);
         /* The write fails if the slot has changed hands since it was read. */
         return step_commit(s, (struct step_reply){.kind = REPLY_STATE, .state = verdict, .ruling = ruling});
@@ -548,6 +570,17 @@ static int begin_batch(struct step *s, struct slot_drain *h)
         return STEP_WRITE_ORDERS;
 }
 
+static void note_deferral(struct step *s)
+{
+        struct node_evidence *e = step_evidence(s->client, s->broker, s->now_ms);
+
+        if (s->batch->n_elections > 0)
+                e->deferred_ms = 0;
+        else if (e->deferred_ms == 0 || e->deferred_grant_ms != s->batch_grant_ms)
+                e->deferred_ms = s->now_ms;
+        e->deferred_grant_ms = s->batch_grant_ms;
+}
+
 /* Kafka does not fence a reordering. If the drain has ended or its node has left meanwhile, other clients may
  * have restored the orders before this batch took effect, so only this client can revert it. */
 static int finish_batch(struct step *s)
@@ -568,6 +601,7 @@ static int finish_batch(struct step *s)
         }
         if (s->did[STEP_APPLY_DRAIN] == STEP_DENIED)
                 return fall_back(s, STEP_APPLY_DRAIN);
+        note_deferral(s);
         r = step_require(s, STEP_APPLY_DRAIN);
         return r == GO_ON ? step_reply(s, state_reply(STATE_DRAINING)) : r;
 }
@@ -598,11 +632,15 @@ static int demote(struct step *s, struct slot_drain *h)
 /* --- the two kinds of request --- */
 
 /* No drain elects a replica that may lack records. A stop that cannot wait for them reports them instead. */
-static bool leaves_elections_to_kafka(const struct step *s)
+static bool leaves_elections_to_kafka(const struct step *s, const struct slot_drain *h)
 {
+        const struct node_evidence *e = step_evidence(s->client, s->broker, s->now_ms);
+        /* Followers can keep up well enough for a stop, but never closely enough for an election. */
+        bool trails = e->deferred_ms != 0 && e->deferred_grant_ms == h->started_ms &&
+                      s->now_ms - e->deferred_ms >= DEFERRAL_MS;
         bool is_unproven = step_shortfall(s).successor || !node_responds(node_of(s));
 
-        return s->remaining > 0 && is_unproven && (ask_of(s)->before_stop || is_forced(s));
+        return s->remaining > 0 && (is_unproven || trails) && (ask_of(s)->before_stop || is_forced(s));
 }
 
 static int advance(struct step *s)
@@ -634,7 +672,7 @@ static int advance(struct step *s)
         if (!h)
                 return claim(s, may);
         h->demote = may;
-        if (leaves_elections_to_kafka(s))
+        if (leaves_elections_to_kafka(s, h))
                 return give_verdict(s, STATE_CLEARED);
         /* A stop that follows a completed drain reports that drain's verdict. */
         return may && (wants_demotion(s) || s->remaining == 0) ? demote(s, h)

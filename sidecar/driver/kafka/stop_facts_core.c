@@ -1,4 +1,6 @@
 /* The facts of ruling_core.h, from the slot and the view of a Kafka cluster. */
+#include <string.h>
+
 #include "driver/kafka/step_internal.h"
 
 struct node_evidence *step_evidence(struct step_client *c, int32_t node, int64_t now_ms)
@@ -237,8 +239,37 @@ static bool slot_needs_operator(const struct step *s)
 
 struct shortfall step_shortfall(const struct step *s)
 {
-        return s->did[STEP_COMPARE] == STEP_OK ? followers_judge(s->view, s->broker, &s->behind)
-                                               : (struct shortfall){.records = LAG_UNKNOWN};
+        struct shortfall lack = {.records = LAG_UNKNOWN};
+
+        if (s->did[STEP_COMPARE] == STEP_OK)
+                lack = followers_judge(s->view, s->broker, &s->behind);
+        /* Kafka has no handover, so even a follower that keeps up can miss the last writes. */
+        lack.may_be_more |= !s->logs_rest;
+        return lack;
+}
+
+bool step_may_count_records(const struct step *s)
+{
+        bool precedes_grant = s->access == SLOT_READ && s->view->controller_available &&
+                              !step_active_drain(s, s->broker) && !step_cluster_stops(s);
+
+        return driver_op_is_drain(s->request->op) && !s->client->is_gate && !precedes_grant;
+}
+
+bool step_stops_unregistered(const struct step *s)
+{
+        const struct kafka_node *n = view_node(s->view, s->broker);
+        const struct slot_drain *h = slot_held_by(s->slot, s->broker);
+        const struct stop_request *ask = s->request->ask;
+        /* A pod's hook knows no process, but the kubelet runs it only in a live container. */
+        bool runs = ask && s->request->local_stop &&
+                    (ask->main_pid > 0 || strcmp(ask->requested_by, "preStop") == 0);
+        /* That stop has accounted for its leaders, and it has not been back since. */
+        bool has_stopped = h && h->host[0] && h->ready_ms != 0 && h->synced_ms == 0;
+
+        if (!runs || s->did[STEP_VIEW] != STEP_OK || !s->view->controller_available || has_stopped)
+                return false;
+        return n && !n->registered && view_stores_data(s->view, n) && !view_is_unlisted(s->view, n);
 }
 
 static bool is_preferred_leader(const struct kafka_view *v, int32_t broker)

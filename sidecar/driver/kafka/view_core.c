@@ -457,6 +457,7 @@ static struct stop_verdict view_judge(const struct kafka_view *v, const struct k
 
                 replicas[i] = (struct election_replica){
                         .id = replica,
+                        .has_waited = v->stop_has_waited && p != view_slot_partition(v),
                         .assigned = !only_observes(p, replica), /* no wait brings it into the ISR */
                         .bounced = ids_contain(behind, n_behind, replica) && !stops(v, replica, id),
                         .alive = stops(v, replica, id) || replica_is_alive(v, p, replica),
@@ -619,7 +620,8 @@ enum demotion view_plan_demotion(const struct kafka_view *v, const struct kafka_
                 return DEMOTION_NONE;
         if (p->reassignment)
                 return leads ? DEMOTION_REASSIGNING : DEMOTION_NONE;
-        for (int32_t i = 0; i < n && !view_can_lead(v, p, next, id); i++)
+        /* Without an election, only the leader may become the first replica. */
+        for (int32_t i = 0; leads && i < n && !view_can_lead(v, p, next, id); i++)
                 next = replicas[i];
         if (!view_can_lead(v, p, next, id))
                 return leads ? DEMOTION_NO_REPLICA : DEMOTION_NONE;

@@ -84,6 +84,7 @@ struct kafka_view {
         int16_t topic_error;                     /* of the snapshot: partitions may be missing */
         int32_t group[KAFKA_NODES_MAX], n_group; /* brokers that stop with the one under assessment */
         bool group_is_host;
+        bool stop_has_waited; /* for replicas, so an outage that it finds now does not excuse it */
 };
 
 bool versions_offer(const struct api_versions_response *r, int16_t key);
