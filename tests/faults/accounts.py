@@ -12,7 +12,7 @@ def from_history(stop, drains):
         own = [d for d in own if d["epoch"] == stop.record.get("epoch")]
     if gaps := [d["gap"] for d in own if d.get("gap")]:
         return {"unprotected": gaps[0]}
-    return {"unprotected": None} if any(d["verdict"] == "drained" for d in own) else None
+    return {"unprotected": None} if any(d["verdict"] in ("drained", "cleared") for d in own) else None
 
 
 def from_roll(output):

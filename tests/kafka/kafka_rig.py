@@ -4,6 +4,7 @@ STEPDOWN_KAFKA=3.9 selects ZooKeeper mode. STEPDOWN_BARE=1 runs without sidecars
 """
 
 import contextlib
+import json
 import os
 import signal
 import tempfile
@@ -13,7 +14,7 @@ import network
 from crossing import EVENTS, OPERATIONS, STATES
 from kafka_link import Link
 from rig import MAX_BROKERS, SESSION_S, SIDECAR_CONFIG, NamespacedRig
-from stock_kafka import SLOT_TOPIC, Node, StockKafka, in_parallel, metadata
+from stock_kafka import REBALANCE_S, SLOT_TOPIC, Node, StockKafka, in_parallel, metadata
 
 VERSION = os.environ.get("STEPDOWN_KAFKA", "4.4")
 IS_KRAFT, IS_BARE = VERSION == "4.4", "STEPDOWN_BARE" in os.environ
@@ -40,13 +41,12 @@ class Controller(Node):
 
 class Kafka(StockKafka, network.NamespacedCluster):
     version, heap, java_options = VERSION, "256m", ("-Xverify:none",)
-    is_bare = IS_BARE
+    is_bare, rebalance_s = IS_BARE, REBALANCE_S
 
     def kafka_settings(self, _node):
-        """Without Kafka's own rebalance, every preferred election is Stepdown's."""
         session = "broker.session.timeout.ms" if IS_KRAFT else "zookeeper.session.timeout.ms"
         return {session: SESSION_S * 1000, "broker.heartbeat.interval.ms": 500, "replica.fetch.max.bytes": 20000,
-                "auto.leader.rebalance.enable": "false", "auto.create.topics.enable": "false"}
+                "auto.create.topics.enable": "false"}
 
     @property
     def servers(self):
@@ -60,7 +60,7 @@ class Kafka(StockKafka, network.NamespacedCluster):
             node.allocate()
         in_parallel(Node.format, self.brokers)
         for node in self.servers:
-            node.configure_sidecar(SIDECAR_CONFIG)
+            node.configure_sidecar(SIDECAR_CONFIG | {"drain.slot.leaders.wait": 0})
         if self.is_bare:
             self.remove_hooks()
 
@@ -159,8 +159,10 @@ class KafkaRig(NamespacedRig):
         return False
 
     def drain_history(self):
-        """Kafka's has no gaps, so it does not say whether a stop was protected."""
-        return []
+        if self.cluster.is_bare:
+            return []
+        return c.wait_for("the drains are listed", lambda: "drains" in (
+            listed := json.loads(self.cluster.ask("drains", "--json").stdout)) and listed, interval=0.3)["drains"]
 
     def wait_listing(self, what, brokers, condition):
         def agreed():

@@ -27,7 +27,8 @@ class SmallFetches(Strimzi):
     nodes = StrimziOnLocalDisks.nodes
 
     def properties(self, pod):
-        return super().properties(pod) | {"replica.fetch.max.bytes": 20000, "auto.leader.rebalance.enable": "false"}
+        return super().properties(pod) | {"replica.fetch.max.bytes": 20000,
+                                          "leader.imbalance.check.interval.seconds": 10}
 
 
 class Broker:

@@ -124,7 +124,9 @@ COVERAGE = {
         unit("cli/cases cli/decommission_core cli/json_file cli/placement cli/state* cli/t* fuzz/cli_file")
         + cluster("decommission dynamic_defaults replication tools topic_failover"),
     "sidecar/cli/kafka/elect_* sidecar/cli/reassign/reassign_kafka.c": jobs("kafka-all", "large_requests"),
-    "sidecar/cli/kafka/successors.*": jobs("kafka", "log_ends"),
+    "sidecar/cli/kafka/successors.*": jobs("kafka", "log_ends") + jobs("kafka-all", "zookeeper_commands"),
+    "sidecar/driver/kafka/lag* sidecar/driver/kafka/followers* sidecar/driver/kafka/orders*":
+        jobs("kafka-all", "elections"),
     "hooks/*": jobs("systemd", "installed stop") + jobs("kubernetes", "pod_life"),
     "units/*": jobs("systemd", "installed shutdown stop"),
     "units/debian/*": jobs("packages", "root"),

@@ -21,6 +21,7 @@ from secure_cluster import write_properties
 
 CLUSTER_ID = "StepdownStockKafkaTeAA"
 SLOT_TOPIC = "__stepdown"
+REBALANCE_S = 10  # so that a test meets the elections that Kafka holds every five minutes
 JVM = ("-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
        "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",  # a start takes less CPU time
        "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dorg.slf4j.simpleLogger.showDateTime=true",
@@ -116,6 +117,7 @@ class Node(kafka_peer.KafkaBroker):
             self.started_message = kafka_peer.KafkaBroker.started_message
             settings |= {"broker.id": self.id, "zookeeper.connect": self.cluster.zookeeper}
         settings["listeners"] = ",".join(listeners)
+        settings["leader.imbalance.check.interval.seconds"] = self.cluster.rebalance_s
         write_properties(self.config, settings | self.cluster.kafka_settings(self))
         if self.roles:
             subprocess.run(self.java("kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", self.config),
@@ -187,6 +189,7 @@ def result_of(process):
 class StockKafka(c.Cluster):
     version, heap = "4.4", "512m"
     java_options = ()
+    rebalance_s = 300  # Kafka's default, for the benchmarks
     layout = dict.fromkeys((1, 2, 3), "broker,controller")
 
     def kafka_settings(self, _node):
@@ -294,6 +297,7 @@ class StockKafkaCase(unittest.TestCase):
     def setUpClass(cls):
         directory = Path(tempfile.mkdtemp(prefix="stepdown-kafka-"))
         cls.cluster = cls.cluster_class(directory)
+        cls.cluster.rebalance_s = REBALANCE_S
         cls.addClassCleanup(cls.clean_up)
         cls.cluster.launch()
         cls.populate()

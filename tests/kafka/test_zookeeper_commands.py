@@ -1,0 +1,51 @@
+"""The commands with --zookeeper on Kafka 3.9, whose first listener needs a login that they lack."""
+
+import json
+import unittest
+
+import cluster as c
+from secure_cluster import jaas
+from stock_kafka import StockKafka, StockKafkaCase, metadata
+
+
+class LoginFirst(StockKafka):
+    version, layout = "3.9", dict.fromkeys((1, 2))
+
+    def kafka_settings(self, node):
+        return {"listeners": f"LOGIN://127.0.0.1:{node.settings['other']},CLIENT://{node.address}",
+                "listener.security.protocol.map": "LOGIN:SASL_PLAINTEXT,CLIENT:PLAINTEXT",
+                "sasl.enabled.mechanisms": "PLAIN",
+                "listener.name.login.plain.sasl.jaas.config": jaas("admin", "PLAIN", ("admin",)),
+                "auto.leader.rebalance.enable": "false"}  # it would do the command's work
+
+
+class WithoutLogin(StockKafkaCase):
+    cluster_class = LoginFirst
+
+    @classmethod
+    def populate(cls):
+        cls.cluster.add_topic("t", 1, 2)
+
+    def setUp(self):
+        """No sidecar takes part."""
+
+    def change(self, field, value, *command):
+        result = self.cluster.client(*command, "--zookeeper", self.cluster.zookeeper)
+        self.succeed(result)
+        c.wait_for(f"the {field} is {value}", lambda: metadata(self.cluster[1])["t", 0][field] == value)
+        return result.stderr
+
+    def reassign(self, *replicas):
+        plan = self.cluster.dir / "plan.json"
+        plan.write_text(json.dumps({"partitions": [{"topic": "t", "partition": 0, "replicas": replicas}]}))
+        return self.change("replicas", list(replicas), "reassign", "--execute", "--reassignment-json-file", plan)
+
+    def test_they_move_the_leader_and_warn(self):
+        first, second = metadata(self.cluster[1])["t", 0]["replicas"]
+        self.reassign(second, first)
+        self.assertIn("could not check", self.change("leader", second, "preferred-election"))
+        self.assertIn("could not check", self.reassign(first))
+
+
+if __name__ == "__main__":
+    unittest.main()
