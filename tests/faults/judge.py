@@ -299,8 +299,11 @@ def stalling_moves(h: History) -> Iterator[Finding]:
     """A leader commits nothing while its ISR has a follower that cannot reach it."""
     for link in h.bad_links:
         until = min([link.ended, *(f.began for f in h.failures + h.shutdowns)])
-        if stalled := {name for v in h.views if link.known <= v.time < until for name, p in v.partitions.items()
-                       if p.leader == link.leader != h.placement(name, link.known).leader and link.broker in p.isr}:
+        seen = [(name, v.time) for v in h.views if link.known <= v.time < until for name, p in v.partitions.items()
+                if p.leader == link.leader != h.placement(name, link.known).leader and link.broker in p.isr]
+        first = dict(reversed(seen))
+        # For a moment, Metadata can show the new leader beside the old ISR.
+        if stalled := {name for name, time in seen if time - first[name] > STALL_S}:
             yield Finding("needless-stall", f"{names(stalled)} moved to broker {link.leader}, which waits for "
                                             f"broker {link.broker} across a link that was long broken")
 

@@ -115,10 +115,11 @@ class BadLinks(Case):
         self.expect("needless-outage", failures=[Span(3, 1, 2), Span(2, 30, 32)])
 
     def test_a_planned_move_makes_no_leader_wait_across_a_link_that_was_long_broken(self):
-        self.usual = {"bad_links": [BadLink(3, 5, leader=2, known=25)], "views": [view(4), view(30, leader=2)]}
+        moved = [view(30, leader=2), view(35, leader=2)]
+        self.usual = {"bad_links": [BadLink(3, 5, leader=2, known=25)], "views": [view(4), *moved]}
         self.expect("needless-stall")
-        self.expect(views=[view(4), view(30, leader=2, isr=(1, 2))])
-        self.expect(views=[view(4), view(10, leader=2), view(30, leader=2)])
+        self.expect(views=[view(4), moved[0], view(35, leader=2, isr=(1, 2))])
+        self.expect(views=[view(4), view(10, leader=2), *moved])
         self.expect(failures=[Span(1, 26, 29)])
 
 
