@@ -15,6 +15,7 @@
 #include "base/slog.h"
 #include "base/zalloc.h"
 #include "replica/replica_manager.h"
+#include "wire/str_copy.h"
 
 /* What a request may allocate while it is decoded: counts are bounded by the frame, but structs are larger
  * than their bytes on the wire, names of one byte by a factor of sixteen. */
@@ -66,11 +67,10 @@ DEFINE_FREEP(struct api_request, api_request_free)
 static void report_refusal(struct api *a, const struct net_request *net, const char *what,
                            const struct wire_request_header *h)
 {
-        char client[128] = "";
+        char client[128];
         int64_t suppressed;
 
-        if (h->client_id.len > 0)
-                memcpy(client, h->client_id.data, MIN((size_t)h->client_id.len, sizeof(client) - 1));
+        wire_str_copy(client, sizeof(client), h->client_id);
         if (slog_gate_pass(&a->refusals, clock_mono_ms(), &suppressed))
                 slog_warning("request-refused", what, SL_INT("request", net->id), SL_STR("peer", net->peer),
                              SL_STR("client", client), SL_INT("api_key", h->api_key),

@@ -3,6 +3,7 @@
 #include "api/request.h"
 
 #include "base/clock.h"
+#include "wire/str_copy.h"
 
 #define REQUEST_FIELDS(r, us)                                                                                \
         SL_INT("request", (r)->net->id), SL_STR("api", (r)->desc->name),                                     \
@@ -12,11 +13,8 @@
 
 void api_trace_begin(struct api_request *r)
 {
-        size_t n = (size_t)MAX(r->header.client_id.len, 0);
-
-        n = MIN(n, sizeof(r->client) - 1);
-        if (n > 0)
-                memcpy(r->client, r->header.client_id.data, n); /* the frame may be gone before the answer */
+        /* the frame may be gone before the answer */
+        wire_str_copy(r->client, sizeof(r->client), r->header.client_id);
 }
 
 void api_trace_end(struct api_request *r, int64_t us)

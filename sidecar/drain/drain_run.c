@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "base/clock.h"
+#include "base/json_get.h"
 #include "base/slog.h"
 #include "base/uuid.h"
 #include "drain/forecaster.h"
@@ -352,7 +353,7 @@ static void on_controller(const struct controller_result *res, void *userdata)
         run->status.unreplicated = unreplicated_from_json(res->json);
         ev.proof.is_fenced = shows_fencing(run, res);
         ev.proof.runs_unregistered = json_is_true(json_object_get(res->json, "runs_unregistered"));
-        ev.proof.deleted_leaders = (int32_t)json_integer_value(json_object_get(res->json, "deleted_leaders"));
+        ev.proof.deleted_leaders = (int32_t)json_get_int(res->json, "deleted_leaders", 0);
         if (res->affected)
                 run->status.affected = *res->affected;
         if (res->error < 0) {

@@ -15,8 +15,7 @@ struct health_call {
         struct reported_health {
                 int32_t id;
                 int64_t epoch;
-                struct health_status status;
-                struct health_peers unreachable, acknowledged;
+                struct health_report report;
         } reports[];
 };
 
@@ -27,15 +26,16 @@ void health_fill(const struct controller *c, struct ctx_broker *b)
         b->health = (struct health_status){0};
         b->unreachable.n = b->lost_followers.n = 0;
         for (size_t i = 0; last && i < last->n; i++) {
+                const struct reported_health *r = &last->reports[i];
+
                 /* A report from an earlier broker epoch says nothing about the current process. */
-                if (last->reports[i].id != b->id || last->reports[i].epoch != b->epoch)
+                if (r->id != b->id || r->epoch != b->epoch)
                         continue;
-                b->health = last->reports[i].status;
-                b->unreachable = last->reports[i].unreachable;
+                b->health = r->report.status;
+                b->unreachable = r->report.unreachable;
                 /* Otherwise the controller role is about to move, or the whole broker steps down. */
-                if (b->id != c->o.broker_id &&
-                    !health_peers_contain(&last->reports[i].acknowledged, c->o.broker_id))
-                        b->lost_followers = last->reports[i].acknowledged;
+                if (b->id != c->o.broker_id && !health_peers_contain(&r->report.acknowledged, c->o.broker_id))
+                        b->lost_followers = r->report.acknowledged;
         }
 }
 
@@ -101,9 +101,9 @@ static bool is_cut_off_from(const struct controller *c, int32_t other)
                 if (r->id != other && r->id != c->o.broker_id)
                         continue;
                 /* Its leaders have moved, or the controller has the role for want of a better one. */
-                if (r->status.stepped_down)
+                if (r->report.status.stepped_down)
                         return false;
-                is_broken |= health_peers_contain(&r->unreachable, peer);
+                is_broken |= health_peers_contain(&r->report.unreachable, peer);
         }
         return is_broken;
 }
@@ -181,8 +181,6 @@ void controller_on_health(struct controller *c, const struct health_member *memb
                 return; /* the last reports stay in force until the next change */
         *q = (struct health_call){.candidacy = candidacy, .n = n};
         for (size_t i = 0; i < n; i++)
-                q->reports[i] = (struct reported_health){
-                        members[i].id, members[i].epoch, members[i].report.status,
-                        members[i].report.unreachable, members[i].report.acknowledged};
+                q->reports[i] = (struct reported_health){members[i].id, members[i].epoch, members[i].report};
         ctl_post(c, &q->call, on_health);
 }
