@@ -78,18 +78,15 @@ class BrokenLinks(LinkCase):
 
 class FiveBrokers(LinkCase):
     brokers = 5
-    config = {**LinkCase.config, "replica.lag.time.max.ms": 30000}
 
-    def test_only_the_partition_that_has_lost_all_its_followers_gets_a_new_leader(self):
+    def test_a_leader_without_followers_keeps_its_partition_until_it_is_killed(self):
         leader, first, second = self.leader, *self.further
-        self.create([leader, first, second], [leader, first, self.third])
+        self.create([leader, first, second])
         with network.blocking([(first, leader), (second, leader), (leader, first), (leader, second)]):
+            c.wait_for("it has lost both followers", lambda: leader.metric("stepdown_unreachable_brokers") == 2
+                       and leader.metric("stepdown_under_min_isr_partitions"))
+            self.write(leader, acks=1)
+            leader.kill(missed=True)
             (successor,) = c.wait_for("a follower takes over",
                                       lambda: [b for b in self.further if self.leaders(b.id, self.topic)])
             self.write(successor)
-            self.assertEqual(len(self.leaders(leader.id, self.topic)), 1)
-            self.assertEqual(leader.metric("stepdown_broker_stepped_down"), 0)
-
-
-class FiveBrokersWhoseIsrsShrinkFirst(FiveBrokers):
-    config = {**LinkCase.config, "broker.health.timeout.ms": 10000}

@@ -24,7 +24,7 @@ void health_fill(const struct controller *c, struct ctx_broker *b)
         const struct health_call *last = c->health.last;
 
         b->health = (struct health_status){0};
-        b->unreachable.n = b->lost_followers.n = 0;
+        b->unreachable.n = 0;
         for (size_t i = 0; last && i < last->n; i++) {
                 const struct reported_health *r = &last->reports[i];
 
@@ -33,9 +33,6 @@ void health_fill(const struct controller *c, struct ctx_broker *b)
                         continue;
                 b->health = r->report.status;
                 b->unreachable = r->report.unreachable;
-                /* Otherwise the controller role is about to move, or the whole broker steps down. */
-                if (b->id != c->o.broker_id && !health_peers_contain(&r->report.acknowledged, c->o.broker_id))
-                        b->lost_followers = r->report.acknowledged;
         }
 }
 
@@ -62,7 +59,7 @@ static void take_report(struct controller *c, struct ctx_broker *b)
 
 static bool sheds_leaders(const struct ctx_broker *b)
 {
-        return b->health.stepped_down || b->rank != RANK_NORMAL || b->lost_followers.n > 1;
+        return b->health.stepped_down || b->rank != RANK_NORMAL;
 }
 
 void health_revisit(struct controller *c)
@@ -170,6 +167,8 @@ static void on_health(struct controller *c, struct ctl_call *call, bool active)
         map_for_each (struct ctx_broker, b, c->ctx.brokers)
                 if (b->alive)
                         take_report(c, b);
+        if (ctl_is_active(c))
+                ctl_progress(c); /* a drain or a reassignment may have waited for a link */
 }
 
 void controller_on_health(struct controller *c, const struct health_member *members, size_t n,

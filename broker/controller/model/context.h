@@ -60,9 +60,6 @@ struct ctx_broker {
         struct sender *sender;           /* while alive */
         struct health_status health;     /* as it reports it; zeroed while it is not alive */
         struct health_peers unreachable; /* as it reports them */
-        /* The brokers that cannot reach it, as it has confirmed. Empty unless this controller is a third
-         * broker that does reach it. */
-        struct health_peers lost_followers;
         enum broker_voice voice;
         enum leader_rank rank;    /* kept while it is down */
         int64_t asked_ms;         /* loop clock: VOICE_ASKED since */

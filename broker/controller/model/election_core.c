@@ -4,8 +4,8 @@
 #include "controller/model/conditions.h"
 #include "controller/model/epoch_core.h"
 #include "controller/model/history_core.h"
+#include "controller/model/links_core.h"
 #include "controller/model/recovery_core.h"
-#include "controller/model/stranded_core.h"
 
 static const char *const kind_names[N_ELECTION_KINDS] = {
         [ELECTION_NONE] = "none",         [ELECTION_NEW] = "new",
@@ -152,9 +152,6 @@ static bool would_stall(const struct election_input *in, const struct election_r
 
         if (successor == in->leader || !serves(old) || !election_is_cut_off(r, successor))
                 return false;
-        /* The successor has written about a broken link, so it is alive. */
-        if (election_has_lost(find(in, successor), r->id) || leader_is_stranded(in, old))
-                return true;
         /* The successor may be dead instead. A drain has just heard from it, and after other moves the old
          * leader must remain to take over again. */
         return old->draining || (r != old && !old->sick && !old->leaving);
@@ -210,8 +207,8 @@ static void decide_new(const struct election_input *in, struct election_result *
         ret->leader_epoch = 0;
 }
 
-static bool is_better_replacement(const struct election_replica *a, const struct election_replica *b,
-                                  int32_t leader)
+static bool is_better_replacement(const struct election_input *in, const struct election_replica *a,
+                                  const struct election_replica *b)
 {
         if (a->rank != b->rank)
                 return a->rank < b->rank;
@@ -219,7 +216,9 @@ static bool is_better_replacement(const struct election_replica *a, const struct
         if ((a->voice == VOICE_SILENT) != (b->voice == VOICE_SILENT))
                 return b->voice == VOICE_SILENT;
         /* So does one that lagged, or could not reach the leader. */
-        return fails_to_copy(b, leader) && !fails_to_copy(a, leader);
+        if (fails_to_copy(a, in->leader) != fails_to_copy(b, in->leader))
+                return fails_to_copy(b, in->leader);
+        return links_lost_under(in, a) < links_lost_under(in, b);
 }
 
 /* Assignment order, so that leaders return where they were placed (KAFKA-3670). A bounced replica may have
@@ -233,7 +232,7 @@ static const struct election_replica *offline_candidate(const struct election_in
                         const struct election_replica *r = &in->replicas[i];
 
                         if (is_candidate(in, r, USE_LEADS, with_leaving ? IS_SICK | IS_LEAVING : IS_SICK) &&
-                            r->sick == sick && (!best || is_better_replacement(r, best, in->leader)))
+                            r->sick == sick && (!best || is_better_replacement(in, r, best)))
                                 best = r;
                 }
         return best;
@@ -289,12 +288,17 @@ static void decide_offline(const struct election_input *in, struct election_resu
 }
 
 /* A pending move keeps its successor, unless that one lags and another has not been tried. */
-static bool is_better_successor(const struct election_replica *a, const struct election_replica *b,
-                                int32_t leader)
+static bool is_better_successor(const struct election_input *in, const struct election_replica *a,
+                                const struct election_replica *b)
 {
+        const int32_t leader = in->leader;
+
         /* It lacks every record since its link broke, and no wait would bring them. */
         if (election_is_cut_off(a, leader) != election_is_cut_off(b, leader))
                 return election_is_cut_off(b, leader);
+        /* A leader that its followers cannot reach may fall below min.insync.replicas. */
+        if (links_lost_under(in, a) != links_lost_under(in, b))
+                return links_lost_under(in, a) < links_lost_under(in, b);
         if (a->rank != b->rank)
                 return a->rank < b->rank;
         /* Writes with acks=1 wait for the successor, and a forced move loses what it lacks. */
@@ -319,12 +323,12 @@ static const struct election_replica *handover_candidate(const struct election_i
                 const struct election_replica *r = &in->replicas[i];
 
                 if (!is_candidate(in, r, USE_TAKES_OVER, IS_SICK | IS_UNHEARD) || r->id == in->leader ||
-                    r->sick != sick)
+                    r->sick != sick || link_prevents_transfer(find(in, in->leader), r))
                         continue;
                 if (r->voice != VOICE_HEARD) {
                         if (!silent || r->voice < silent->voice)
                                 silent = r;
-                } else if (!best || is_better_successor(r, best, in->leader)) {
+                } else if (!best || is_better_successor(in, r, best)) {
                         best = r;
                 }
         }
@@ -356,6 +360,9 @@ const struct election_replica *election_demotion_candidate(const struct election
         if (!leader || leader->rank == RANK_NORMAL)
                 return NULL;
         r = handover_candidate(in, false, &silent);
+        /* The demoted broker stays a follower, and the partition may need it for min.insync.replicas. */
+        if (r && link_is_broken(leader, r))
+                return NULL;
         /* Among replicas of one rank, leadership would circle. */
         return r && r->rank < leader->rank ? r : NULL;
 }
@@ -366,7 +373,7 @@ const struct election_replica *election_preferred(const struct election_input *i
         const struct election_replica *leader = find(in, in->leader);
 
         /* A move across a broken link would stall writes that work now. */
-        if (r && serves(leader) && (election_is_cut_off(leader, r->id) || election_is_cut_off(r, leader->id)))
+        if (r && serves(leader) && link_is_broken(leader, r))
                 return NULL;
         return r && is_candidate(in, r, USE_REGAINS_LEADERS, IS_SICK) && !is_worse(in, r, in->leader) ? r
                                                                                                       : NULL;
@@ -403,7 +410,7 @@ static const struct election_replica *successor(const struct election_input *in,
                         return r;
         }
         /* Only to a replica that is not sick, or leadership would circle among sick ones. */
-        r = leader->sick || leader_is_stranded(in, leader) ? handover_candidate(in, false, &silent) : NULL;
+        r = leader->sick ? handover_candidate(in, false, &silent) : NULL;
         if (r && leader->only_isolated && has_better_side(in, r))
                 return NULL;
         if (r) {
@@ -427,7 +434,7 @@ static bool replace_unresponsive(const struct election_input *in, const struct e
 {
         const struct election_replica *r;
 
-        if (!election_is_unresponsive(leader) && !leader_is_stranded(in, leader))
+        if (!election_is_unresponsive(leader))
                 return false;
         r = recovery_eligible_successor(in);
         if (!r)

@@ -49,8 +49,7 @@ struct election_replica {
         enum leader_rank rank;
         enum health_state health; /* of its broker, which makes it sick only once that has stepped down */
         enum broker_voice voice;  /* nothing is handed over to one that has not been heard */
-        const struct health_peers *unreachable;    /* as its broker reports them; or NULL */
-        const struct health_peers *lost_followers; /* see ctx_broker; or NULL */
+        const struct health_peers *unreachable; /* as its broker reports them; or NULL */
         bool announced, slow; /* it is the successor of a pending move; it was one, and kept lagging */
         /* For recovery_core.h. */
         bool adding;     /* by a reassignment */
@@ -71,12 +70,6 @@ static inline bool election_is_unresponsive(const struct election_replica *r)
 static inline bool election_is_cut_off(const struct election_replica *r, int32_t broker)
 {
         return r->unreachable && health_peers_contain(r->unreachable, broker);
-}
-
-/* Whether @r has confirmed that @follower cannot reach it, which also proves that @r is alive. */
-static inline bool election_has_lost(const struct election_replica *r, int32_t follower)
-{
-        return r && r->lost_followers && health_peers_contain(r->lost_followers, follower);
 }
 
 struct election_input {

@@ -156,7 +156,9 @@ static bool removal_is_safe(const struct ctx_partition *p)
                         deletes_complete_copy |= (in_isr || s->eligible) && !s->damaged;
                 } else {
                         n_target++;
-                        n_reliable += in_isr && stays;
+                        /* A follower that cannot reach the leader is about to leave the ISR. */
+                        n_reliable +=
+                                in_isr && stays && !health_peers_contain(&s->broker->unreachable, p->leader);
                 }
         }
         /* A target that is smaller than min.insync.replicas is the operator's explicit choice. */
@@ -164,11 +166,32 @@ static bool removal_is_safe(const struct ctx_partition *p)
                n_reliable >= (p->topic->settings_unknown ? n_target : MIN(p->topic->min_isr, n_target));
 }
 
+/* The leader is to be removed, and an in-sync member of the target cannot reach it or another member. A move
+ * could then stall writes that work now, and would delete the one replica that all others reach. */
+static bool moves_onto_broken_link(const struct ctx_partition *p)
+{
+        const struct ctx_slot *const end = p->slots + p->n_slots;
+        bool leader_leaves = false, is_broken = false;
+
+        for (const struct ctx_slot *to = p->slots; to < end; to++) {
+                bool leads = to->broker_id == p->leader;
+
+                leader_leaves |= leads && to->removing;
+                if (!leads && (to->removing || !ctx_in_isr(p, to->broker_id)))
+                        continue;
+                for (const struct ctx_slot *from = p->slots; from < end; from++)
+                        is_broken |= !from->removing && ctx_in_isr(p, from->broker_id) &&
+                                     health_peers_contain(&from->broker->unreachable, to->broker_id);
+        }
+        return leader_leaves && is_broken;
+}
+
 static bool ready(const struct controller *c, const struct ctx_partition *p)
 {
         struct ctx_assigned now[ASSIGNMENT_MAX];
 
         return p->has_state && ctx_partition_online(&c->ctx, p) && target_can_lead(p) && removal_is_safe(p) &&
+               !moves_onto_broken_link(p) &&
                (target_in_sync(p) || assignment_is_cancellation(now, assignment_of(p, now)));
 }
 

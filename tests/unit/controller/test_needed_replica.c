@@ -227,33 +227,39 @@ static void an_isolated_leader_with_a_follower_stays_if_the_other_side_could_tak
         }
 }
 
-static void a_leader_without_followers_is_replaced_only_if_that_restores_writes(void **state)
+static void a_move_avoids_broken_links(void **state)
 {
-        static const struct health_peers none, first = {1, {1}}, others = {2, {1, 2}}, both = {2, {2, 3}};
+        enum cause { NONE, CRASH, DRAIN, DEMOTION };
         static const struct {
-                const struct health_peers *confirmed, *missed_by_third;
-                int32_t min_isr, leader;
+                enum cause cause;
+                struct health_peers unreachable[3];
+                int32_t leader;
         } rows[] = {
-                {&both, &first, 2, 2},  /* the followers can commit, and the leader cannot */
-                {&none, &first, 2, 1},  /* the leader may only be paused */
-                {&both, &none, 2, 1},   /* one link works again */
-                {&both, &others, 2, 1}, /* the followers do not reach each other either */
-                {&both, &first, 1, 1},  /* the leader can commit alone */
-                {&both, &first, 3, 1},  /* neither side can commit */
+                {NONE, {{2, {2, 3}}, {1, {1}}, {1, {1}}}, 1},
+                {CRASH, {{0}}, 2},
+                {CRASH, {[2] = {1, {2}}}, 3},
+                {CRASH, {[2] = {2, {1, 2}}}, 2}, /* only broker 2 has all records */
+                {DRAIN, {{0}}, 2},
+                {DRAIN, {[2] = {1, {2}}}, 3},
+                {DRAIN, {[1] = {1, {1}}, {1, {1}}}, 1},
+                {DEMOTION, {{0}}, 2},
+                {DEMOTION, {{1, {2}}}, 3},
+                {DEMOTION, {[2] = {1, {2}}}, 3},
+                {DEMOTION, {{2, {2, 3}}}, 1},
+                {DEMOTION, {[1] = {1, {1}}, {1, {1}}}, 1},
         };
         struct election_result result;
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
                 given_a_full_isr(1);
-                replicas[0].lost_followers = rows[i].confirmed;
-                replicas[0].unreachable = &both;
-                replicas[1].unreachable = &first;
-                replicas[2].unreachable = rows[i].missed_by_third;
-                partition.state.min_isr = rows[i].min_isr;
+                replicas[0].alive = rows[i].cause != CRASH;
+                replicas[0].draining = rows[i].cause == DRAIN;
+                replicas[0].rank = rows[i].cause == DEMOTION ? RANK_DEMOTED : RANK_NORMAL;
+                for (size_t r = 0; r < ARRAY_SIZE(replicas); r++)
+                        replicas[r].unreachable = &rows[i].unreachable[r];
                 election_decide(&partition.state, &result);
                 assert_int_equal(result.leader, rows[i].leader);
-                assert_int_equal(result.n_isr, rows[i].leader == 1 ? 3 : 2);
         }
 }
 
@@ -272,7 +278,7 @@ int main(void)
                 cmocka_unit_test(a_leader_waits_for_links_that_are_known_to_be_broken),
                 cmocka_unit_test(
                         an_isolated_leader_with_a_follower_stays_if_the_other_side_could_take_no_writes),
-                cmocka_unit_test(a_leader_without_followers_is_replaced_only_if_that_restores_writes),
+                cmocka_unit_test(a_move_avoids_broken_links),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
