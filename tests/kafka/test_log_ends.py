@@ -100,16 +100,37 @@ class LogEnds(unittest.TestCase):
         record = json.loads(self.fleet.run(1, "drain", "--wait", "--before-stop", "--json").stdout)
         self.assertEqual((record["gap"], record["records_at_risk"]), (None, None))
 
-    def test_a_successor_must_reach_a_recent_log_end(self):
+    def trail(self):
+        """The followers reach a mark at the sixth poll, which is within a second."""
         marks = []
 
         def leader():
             marks.append(100 * (len(marks) + 1))
             return marks[-1]
 
-        # The followers reach a mark at the seventh poll, which is within a second.
-        self.kafka.log_ends = {1: leader} | dict.fromkeys((2, 3), lambda: max(marks[-1] - 600, 0))
-        self.assertEqual(self.command("shutdown-broker", "--broker", "1").returncode, 75)
+        self.kafka.log_ends = {1: leader} | dict.fromkeys((2, 3), lambda: max(marks[-1] - 500, 0))
+
+    def reassign(self, *replicas):
+        """Returns whether the command has sent its request."""
+        plan = self.fleet.dir / "plan.json"
+        plan.write_text(json.dumps({"partitions": [{"topic": "t", "partition": 0, "replicas": replicas}]}))
+        self.command("reassign", "--execute", "--reassignment-json-file", plan)
+        return self.kafka.requests["AlterPartitionReassignments"] > 0
+
+    def test_a_successor_must_reach_a_recent_log_end(self):
+        self.create_slot()
+        self.kafka.add_topic("__stepdown", [(4, 1)], self.kafka.configs["__stepdown"])
+        self.trail()
+        self.assertIn("all records of t-0", self.fleet.run(1, "demote", 1, "--deadline", "1s").stderr)
+
+    def test_a_reassignment_accepts_followers_that_fetch_in_batches(self):
+        self.trail()
+        self.assertTrue(self.reassign(2, 3))
+
+    def test_a_reassignment_notices_a_burst_during_its_wait(self):
+        self.kafka.log_ends[1] = itertools.chain([100], itertools.repeat(2000)).__next__
+        self.kafka.log_ends[3] = itertools.chain([60] * 4, itertools.repeat(100)).__next__
+        self.assertFalse(self.reassign(2, 3))
 
     def test_an_order_is_taken_back_if_its_election_does_not_follow(self):
         orders = []

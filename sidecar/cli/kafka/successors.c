@@ -100,17 +100,10 @@ static int add_candidates(const struct metadata_response *m, enum leader_change 
         return r;
 }
 
-/* Kafka then elects when the copy ends, so no mark would be recent. */
-static bool awaits_copy(enum leader_change change, const struct lags *lags)
-{
-        for (size_t i = 0; change == CHANGE_TO_ASSIGNED && i < lags->n; i++)
-                if (lags->items[i].follower == LAG_OUTSIDER)
-                        return true;
-        return false;
-}
+/* Whether the request may leave out the partitions whose successors are behind. */
+enum scope { SOME_PARTITIONS, ALL_PARTITIONS };
 
-static int measure(struct cluster *c, const struct metadata_response *m, enum leader_change change,
-                   enum lag_goal goal, struct lags *lags)
+static int measure(struct cluster *c, const struct metadata_response *m, enum scope scope, struct lags *lags)
 {
         struct lag_source from = {
                 .timeout_ms = MIN(c->o->timeout_ms, REQUEST_MS),
@@ -129,8 +122,10 @@ static int measure(struct cluster *c, const struct metadata_response *m, enum le
         from.pool = c->kafka.pool;
         if (r < 0)
                 return r;
-        return awaits_copy(change, lags) ? lag_measure(&from, lags)
-                                         : lag_measure_successors(&from, c->o->force ? LAG_ONCE : goal, lags);
+        if (c->o->force)
+                return lag_measure_successors(&from, LAG_ONCE, lags);
+        return scope == ALL_PARTITIONS ? lag_measure_together(&from, lags)
+                                       : lag_measure_successors(&from, LAG_ANY, lags);
 }
 
 /* Removes the successors that may lead although they are not known to be caught up, and warns of them. */
@@ -178,7 +173,7 @@ static const char *explain(const struct lag *l, enum leader_change change)
 }
 
 static int split(struct cluster *c, const struct metadata_response *m, enum leader_change change,
-                 enum lag_goal goal, const struct znode_partition_list *l, struct successors *ret)
+                 enum scope scope, const struct znode_partition_list *l, struct successors *ret)
 {
         struct znode_partition *items = arena_alloc(&c->arena, 2 * l->n + 1, sizeof(*items));
         const char **why = arena_alloc(&c->arena, l->n + 1, sizeof(*why));
@@ -190,7 +185,7 @@ static int split(struct cluster *c, const struct metadata_response *m, enum lead
                 r = add_candidates(m, change, l, i, &candidates);
         lags = (struct lags){(void *)candidates.data, candidates.len / sizeof(struct lag)};
         if (r == 0 && lags.n > 0)
-                r = measure(c, m, change, goal, &lags);
+                r = measure(c, m, scope, &lags);
         if (r != 0)
                 return r;
         if (lags.n > 0)
@@ -211,14 +206,14 @@ static int split(struct cluster *c, const struct metadata_response *m, enum lead
 int successors_split(struct cluster *c, const struct metadata_response *m,
                      const struct znode_partition_list *l, struct successors *ret)
 {
-        return split(c, m, CHANGE_TO_PREFERRED, LAG_ANY, l, ret);
+        return split(c, m, CHANGE_TO_PREFERRED, SOME_PARTITIONS, l, ret);
 }
 
 static int require(struct cluster *c, const struct metadata_response *m, enum leader_change change,
                    const struct znode_partition_list *l)
 {
         struct successors s;
-        int r = split(c, m, change, LAG_ALL, l, &s);
+        int r = split(c, m, change, ALL_PARTITIONS, l, &s);
 
         if (r != 0 || s.behind.n == 0)
                 return r;

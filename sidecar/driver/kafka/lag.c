@@ -220,6 +220,24 @@ int lag_measure(const struct lag_source *from, struct lags *lags)
                                      : await_followers(from, marked_ms + extended_limit_ms(from, lags), lags);
 }
 
+int lag_measure_together(const struct lag_source *from, struct lags *lags)
+{
+        size_t n = lags->n, size = n * sizeof(*lags->items);
+        cleanup_with(freep) struct lag *all = malloc(size + 1);
+        int64_t began_ms = clock_mono_ms();
+        int r;
+
+        if (!all)
+                return -ENOMEM;
+        memcpy(all, lags->items, size);
+        r = lag_measure(from, lags);
+        if (r < 0 || lags->n > 0 || clock_mono_ms() - began_ms <= LAG_ELECTION_MS)
+                return r;
+        memcpy(lags->items, all, size);
+        lags->n = n;
+        return lag_measure(from, lags);
+}
+
 int lag_measure_successors(const struct lag_source *from, enum lag_goal goal, struct lags *lags)
 {
         size_t n = lags->n, size = n * sizeof(*lags->items);
@@ -233,7 +251,7 @@ int lag_measure_successors(const struct lag_source *from, enum lag_goal goal, st
         for (;;) {
                 int64_t read_ms = clock_mono_ms();
                 int r = measure_within(from, LAG_ELECTION_MS, lags, &marked_ms);
-                bool is_met = lags->n == 0 || (goal == LAG_ANY && lags->n < n);
+                bool is_met = lags->n == 0 || lags->n < n;
                 bool is_over = limit_ms > 0 && read_ms - began_ms >= limit_ms;
                 /* A slow response ages the marks too. A cluster that is always slow has no newer ones. */
                 bool is_outdated = may_repeat && clock_mono_ms() - read_ms > 2 * LAG_ELECTION_MS;

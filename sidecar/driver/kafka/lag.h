@@ -31,11 +31,15 @@ int lag_read(const struct lag_source *from, enum lag_reading what, struct lags *
  * fails leaves its offsets unknown, so its followers remain. -ENOMEM, -ECANCELED. */
 int lag_measure(const struct lag_source *from, struct lags *lags) must_check;
 
+/* Like lag_measure(), for one request that moves all these leaders. Followers that fetch in batches are never
+ * all within LAG_ELECTION_MS of their leaders, so the limit is a stop's. After a wait, all must pass again.
+ */
+int lag_measure_together(const struct lag_source *from, struct lags *lags) must_check;
+
 /* When lag_measure_successors() stops waiting for the time limit. */
 enum lag_goal {
         LAG_ONCE, /* after the first reading */
         LAG_ANY,  /* when a follower is caught up, so that its election does not wait for the others */
-        LAG_ALL,
 };
 /* Like lag_measure(), for an election that follows immediately. It reads new marks every LAG_ELECTION_MS
  * while it waits, and only the last reading counts. */
