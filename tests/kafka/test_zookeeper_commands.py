@@ -1,6 +1,7 @@
 """The commands with --zookeeper on Kafka 3.9, whose first listener needs a login that they lack."""
 
 import json
+import signal
 import unittest
 
 import cluster as c
@@ -39,6 +40,21 @@ class WithoutLogin(StockKafkaCase):
         plan = self.cluster.dir / "plan.json"
         plan.write_text(json.dumps({"partitions": [{"topic": "t", "partition": 0, "replicas": replicas}]}))
         return self.change("replicas", list(replicas), "reassign", "--execute", "--reassignment-json-file", plan)
+
+    def test_they_leave_a_leader_that_hangs(self):
+        controller = self.cluster.controller()
+        [leader] = (node for node in self.cluster.brokers if node is not controller)
+        self.succeed(self.cluster.ask("topics", "create", "hung", "--replica-assignment-list",
+                                      f"{leader.id}:{controller.id}"))
+        c.wait_for("it leads", lambda: metadata(controller).get(("hung", 0), {}).get("leader") == leader.id)
+        plan = self.cluster.dir / "plan.json"
+        plan.write_text(json.dumps({"partitions": [{"topic": "hung", "partition": 0, "replicas": [controller.id]}]}))
+        leader.signal(signal.SIGSTOP)
+        self.addCleanup(leader.signal, signal.SIGCONT)
+        result = self.cluster.client("reassign", "--execute", "--reassignment-json-file", plan,
+                                     "--zookeeper", self.cluster.zookeeper)
+        self.assertEqual(result.returncode, 75, result)
+        self.assertRegex(result.stderr, "the leader does not respond.*--force")
 
     def test_they_move_the_leader_and_warn(self):
         first, second = metadata(self.cluster[1])["t", 0]["replicas"]

@@ -135,8 +135,9 @@ static void excuse(const struct cluster *c, struct lags *lags)
         size_t kept = 0;
 
         for (const struct lag *l = lags->items; l < lags->items + lags->n; l++) {
-                /* The form with --zookeeper needs neither a login for the brokers nor a route to them. */
-                bool cannot_check = c->zk && l->leader_end == LAG_UNKNOWN;
+                /* The form with --zookeeper needs neither a login for the brokers nor a route to them. But a
+                 * leader that hangs is likely to have records that its followers lack. */
+                bool cannot_check = c->zk && l->leader_end == LAG_UNKNOWN && !l->leader_hangs;
 
                 if (!c->o->force && !cannot_check)
                         lags->items[kept++] = *l;
@@ -158,6 +159,8 @@ static void excuse(const struct cluster *c, struct lags *lags)
 
 static const char *explain(const struct lag *l, enum leader_change change)
 {
+        if (l->leader_hangs)
+                return "the leader does not respond; retry when it has recovered" OR_FORCE;
         if (l->leader_end == LAG_UNKNOWN)
                 return "cannot read the leader's log end; check that this host reaches the leader, and that "
                        "the login of --command-config has Describe on the topic" OR_FORCE;

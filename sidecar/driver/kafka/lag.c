@@ -113,6 +113,13 @@ static void read_response(struct query *q, enum lag_reading what, struct lags *l
         }
 }
 
+static void note_failure(struct lag_broker *b, enum contact contact, struct lags *lags)
+{
+        b->port = 0;
+        for (struct lag *l = lags->items; l < lags->items + lags->n; l++)
+                l->leader_hangs |= l->leader == b->id && contact == CONTACT_HANGS;
+}
+
 int lag_read(const struct lag_source *from, enum lag_reading what, struct lags *lags)
 {
         cleanup_with(arena_done) struct arena arena = {0};
@@ -143,7 +150,7 @@ int lag_read(const struct lag_source *from, enum lag_reading what, struct lags *
                 if (calls[i].result == -ENOMEM || calls[i].result == -ECANCELED)
                         return calls[i].result;
                 if (calls[i].result < 0)
-                        queries[i].to->port = 0;
+                        note_failure(queries[i].to, calls[i].contact, lags);
                 else if (queries[i].response.topics.n > 0)
                         read_response(&queries[i], what, lags);
         }

@@ -25,6 +25,7 @@ struct lag {
         int32_t index;    /* the caller's */
         /* What has been read. Each offset may be LAG_UNKNOWN. */
         int64_t leader_end, later_end, follower_start, follower_end;
+        bool leader_hangs; /* it accepted the connection, but did not respond */
 };
 
 enum lag_reading {
