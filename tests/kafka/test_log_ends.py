@@ -163,6 +163,12 @@ class LogEnds(unittest.TestCase):
         self.assertIn(b"lacks 40 records", self.command(*move, "--force").stderr)
         self.assertEqual(self.kafka.requests["AlterPartitionReassignments"], 1)
 
+    def test_force_does_not_apply_to_the_demotion_of_another_broker(self):
+        self.set_ends(100, 60, 60)
+        self.assertEqual(self.fleet.run(1, "demote", 1, "--deadline", "1s").returncode, 75)
+        self.assertNotIn("forced", self.fleet.run(2, "demote", 2, "--undo", "--force", "--deadline", "1s").stderr)
+        self.assertIn("forced 1 election", self.fleet.run(1, "demote", 1, "--force", "--deadline", "1s").stderr)
+
     def fence_in_queue(self):
         """The stop's status, if its broker is fenced and returns with a truncated log."""
         self.fleet.sidecar(1)

@@ -128,6 +128,15 @@ static void a_demotion_neither_elects_nor_prefers_a_replica_that_is_behind(void 
         assert_int_equal(fake_leaders(&kafka, 1), 0);
 }
 
+static void a_forced_demotion_prefers_the_replica_with_the_records(void **state)
+{
+        (void)state;
+        clients[1].request = (struct driver_request){
+                .op = DRIVER_DEMOTE, .broker = 1, .ask = &clients[1].ask, .forces_moves = true};
+        (void)fake_serve(&kafka, &clients[1]);
+        assert_int_equal(kafka.now.partitions[0].leader, 3);
+}
+
 static void assert_first_after(enum driver_op op, int32_t first)
 {
         clients[1].request = (struct driver_request){.op = op, .broker = 1, .ask = &clients[1].ask};
@@ -286,6 +295,7 @@ int main(void)
                 TEST(a_drain_moves_no_leader_before_the_records),
                 TEST(a_demotion_neither_elects_nor_prefers_a_replica_that_is_behind),
                 TEST(a_demotion_and_its_undo_put_no_replica_first_without_an_election),
+                TEST(a_forced_demotion_prefers_the_replica_with_the_records),
                 TEST(a_further_failure_does_not_protect_a_stop_that_has_waited),
                 TEST(a_host_without_elections_overrides_the_policy_of_a_roll),
                 TEST(a_stop_leaves_followers_that_always_trail_to_kafka),

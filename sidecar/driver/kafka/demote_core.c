@@ -62,7 +62,8 @@ static void put_first(int32_t *order, int32_t n, int32_t replica)
 static int32_t choose_successor(const struct step *s, const struct kafka_partition *p,
                                 const int32_t *original, const int32_t *order)
 {
-        int32_t n = p->m->n_replicas, leader = p->m->leader_id;
+        int32_t n = p->m->n_replicas, leader = p->m->leader_id, best = -1;
+        int64_t least = 0;
 
         /* A broker gets its leaders back with its place, unless its restart is still going on. */
         if (!any_is_demoted(s, &leader, 1)) {
@@ -73,10 +74,17 @@ static int32_t choose_successor(const struct step *s, const struct kafka_partiti
                 return regains_place && is_free && view_can_lead(s->view, p, order[0], leader) ? order[0]
                                                                                                : -1;
         }
-        for (int32_t i = 0; i < n && rank_of(s, order[i]) < rank_of(s, leader); i++)
-                if (view_can_lead(s->view, p, order[i], leader) && !step_active_drain(s, order[i]))
-                        return order[i];
-        return -1;
+        for (int32_t i = 0; i < n && rank_of(s, order[i]) < rank_of(s, leader); i++) {
+                int64_t lacks = followers_lack(s->view, &s->behind, p, order[i]);
+
+                if (!view_can_lead(s->view, p, order[i], leader) || step_active_drain(s, order[i]))
+                        continue;
+                if (best < 0 || lacks < least) {
+                        best = order[i];
+                        least = lacks;
+                }
+        }
+        return best;
 }
 
 /* Kafka's rebalance elects the first replica as soon as it is in the ISR, however far behind it is. So
@@ -306,6 +314,9 @@ int step_demote(struct step *s)
         if (!s->view->controller_available)
                 return step_end(s, REPLY_NO_CONTROLLER);
         r = record_request(s);
+        /* A forced election drops what the successor lacks, so the plan prefers the longest log. */
+        if (r == GO_ON && s->request->forces_moves && any_is_demoted(s, &s->broker, 1))
+                r = step_require(s, STEP_COMPARE);
         if (r == GO_ON)
                 r = step_follow_demotions(s);
         if (r == GO_ON && s->did[STEP_APPLY_DEMOTIONS])

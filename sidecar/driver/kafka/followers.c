@@ -94,7 +94,8 @@ int kafka_find_unfit(struct kafka *k, const struct order_batch *b, struct lags *
         if (r == 0)
                 r = lag_measure_successors(&from, q->forces_moves ? LAG_ONCE : LAG_ANY, ret);
         if (r == 0 && q->forces_moves) {
-                const struct forced_elections forced = followers_force(q->broker, ret);
+                const struct forced_elections forced =
+                        followers_force(&k->round->slot.demoted.brokers, q->broker, ret);
 
                 k->round->forced = forced.n > 0 ? forced : k->round->forced;
         }

@@ -39,6 +39,21 @@ const struct lag *followers_find(const struct kafka_view *v, const struct lags *
                            : NULL;
 }
 
+int64_t followers_lack(const struct kafka_view *v, const struct lags *behind, const struct kafka_partition *p,
+                       int32_t follower)
+{
+        const struct lag *found = followers_find(v, behind, p), *l = found;
+
+        if (!found)
+                return 0;
+        while (l > behind->items && l[-1].index == found->index)
+                l--;
+        for (; l < behind->items + behind->n && l->index == found->index; l++)
+                if (l->follower == follower)
+                        return lag_records(l) == LAG_UNKNOWN ? INT64_MAX : lag_records(l);
+        return 0;
+}
+
 int followers_to_elect(const struct kafka_view *v, const struct order_batch *b, struct arena *arena,
                        struct lags *ret)
 {
@@ -63,14 +78,17 @@ void followers_defer(const struct kafka_view *v, const struct lags *behind, stru
         b->n_orders = n_orders;
 }
 
-struct forced_elections followers_force(int32_t broker, struct lags *behind)
+struct forced_elections followers_force(const struct demotions *demoted, int32_t broker, struct lags *behind)
 {
         struct forced_elections forced = {0};
         size_t kept = 0;
 
         for (const struct lag *l = behind->items; l < behind->items + behind->n; l++) {
+                int32_t owner =
+                        demotions_rank(demoted, l->leader, 0) != RANK_NORMAL ? l->leader : l->follower;
+
                 /* The batch also serves other demotions, whose loss no operator has accepted. */
-                if (l->leader != broker && l->follower != broker) {
+                if (owner != broker) {
                         behind->items[kept++] = *l;
                         continue;
                 }

@@ -13,12 +13,16 @@ int followers_to_elect(const struct kafka_view *v, const struct order_batch *b, 
 /* Removes the elections of the successors that are @behind from @b, with their new orders. */
 void followers_defer(const struct kafka_view *v, const struct lags *behind, struct order_batch *b);
 
+/* The records of @p that @follower lacks: 0 unless it is @behind, and INT64_MAX if they are unknown. */
+int64_t followers_lack(const struct kafka_view *v, const struct lags *behind, const struct kafka_partition *p,
+                       int32_t follower);
+
 struct forced_elections {
         int32_t n;
         int64_t records; /* that their successors lack, or LAG_UNKNOWN */
 };
-/* For --force: removes the elections from or to @broker from @behind, and counts them. */
-struct forced_elections followers_force(int32_t broker, struct lags *behind);
+/* For --force: removes the elections of @broker's demotion, or of its undo, from @behind, and counts them. */
+struct forced_elections followers_force(const struct demotions *demoted, int32_t broker, struct lags *behind);
 
 /* The logs on @broker, as its `leader`, that its stop can truncate: those that it leads, or all if it
  * @is_drained, because it may have led any. -ENOMEM. */
