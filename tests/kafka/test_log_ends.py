@@ -144,6 +144,26 @@ class LogEnds(unittest.TestCase):
         self.assertEqual(self.fleet.run(1, "demote", 1, "--deadline", "1s").returncode, 75)
         self.assertEqual(orders, [[2, 3, 1], [1, 2, 3]])
 
+    def test_an_undone_drain_puts_its_broker_first_only_with_the_records(self):
+        def reorder(_broker, request):
+            for topic in request["Topics"]:
+                name = topic["Name"]
+                self.kafka.add_topic(name, [tuple(topic["Partitions"][0]["Replicas"])], self.kafka.configs[name])
+            return {}
+
+        self.kafka.on_alterpartitionreassignments = reorder
+        self.set_ends(100, 100, 100)
+        drain = self.fleet.spawn(*self.fleet.command(1, "drain", "--wait"))
+        c.wait_for("the broker is last", lambda: self.kafka.assignments["t"] == [(2, 3, 1)])
+        drain.kill()
+        self.set_ends(100, 140, 140)
+        result = self.fleet.run(1, "drain", "--undo")
+        self.assertEqual((result.returncode, self.kafka.assignments["t"]), (0, [(2, 3, 1)]))
+        self.assertRegex(result.stdout, "must catch up on t-0.*repeat the undo")
+        self.set_ends(140, 140, 140)
+        self.fleet.run(1, "drain", "--undo")
+        self.assertEqual(self.kafka.assignments["t"], [(1, 2, 3)])
+
     def test_a_demotion_stays_incomplete_if_its_successor_falls_out_of_the_isr(self):
         def fall_out():
             self.kafka.set_lagging(2, 3)

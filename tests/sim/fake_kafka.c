@@ -427,6 +427,16 @@ static enum step_outcome apply(struct fake_kafka *k, struct fake_client *c, bool
         return STEP_OK;
 }
 
+static enum step_outcome check_restore(const struct fake_kafka *k, struct fake_client *c)
+{
+        struct lags behind;
+
+        if (followers_to_restore(&c->view, &c->batch, &c->arena, &behind) < 0)
+                return STEP_FAILED;
+        measure(k, &behind);
+        return behind.n == 0 ? STEP_OK : STEP_FAILED;
+}
+
 static void read_orders(const struct fake_kafka *k, struct fake_client *c)
 {
         struct step *s = &c->step;
@@ -496,6 +506,8 @@ enum step_outcome fake_perform(struct fake_kafka *k, struct fake_client *c, enum
                 measure(k, &c->step.behind);
                 c->step.logs_rest = true;
                 return STEP_OK;
+        case STEP_MAY_RESTORE:
+                return check_restore(k, c);
         case STEP_PROBE:
                 c->step.led = fake_leaders(k, c->step.broker);
                 c->step.successors_serve = true;

@@ -164,6 +164,45 @@ static void a_demotion_and_its_undo_put_no_replica_first_without_an_election(voi
         assert_first_after(DRIVER_DEMOTE_POLL, 1);
 }
 
+static void undo_drain_while_behind(void)
+{
+        kafka.now.nodes[2].lacks = 0;
+        clients[1].ask.before_stop = false;
+        (void)stop(1);
+        kafka.now.nodes[1].lacks = 5;
+        clients[1].request.op = DRIVER_DRAIN_UNDO;
+        assert_int_equal(fake_serve(&kafka, &clients[1]).kind, REPLY_DONE);
+        assert_null(slot_holder(&kafka.slot));
+}
+
+static void the_end_of_a_drain_puts_its_broker_first_only_with_the_records(void **state)
+{
+        (void)state;
+        undo_drain_while_behind();
+        clients[1].request.op = DRIVER_UPKEEP;
+        assert_true(fake_serve(&kafka, &clients[1]).pending);
+        assert_int_equal(kafka.now.partitions[0].order[0], 2);
+        kafka.now.nodes[1].lacks = 0;
+        (void)fake_serve(&kafka, &clients[1]);
+        assert_int_equal(kafka.now.partitions[0].leader, 1);
+        assert_false(kafka.slot.has_orders);
+}
+
+static void orders_that_wait_for_their_broker_delay_a_drain_but_no_stop(void **state)
+{
+        (void)state;
+        undo_drain_while_behind();
+        fake_for_each_partition (p, &kafka.now) {
+                p->min_isr = 1;
+                if (p->leader == 3)
+                        fake_leave_isr(p, 1);
+        }
+        clients[3].ask.before_stop = false;
+        assert_reply(stop(3), STATE_DRAINING, GAP_NONE);
+        clients[3].ask.before_stop = clients[3].memory.drain_on_stop = true;
+        assert_reply(stop(3), STATE_CLEARED, GAP_NONE);
+}
+
 static void a_further_failure_does_not_protect_a_stop_that_has_waited(void **state)
 {
         (void)state;
@@ -296,6 +335,8 @@ int main(void)
                 TEST(a_demotion_neither_elects_nor_prefers_a_replica_that_is_behind),
                 TEST(a_demotion_and_its_undo_put_no_replica_first_without_an_election),
                 TEST(a_forced_demotion_prefers_the_replica_with_the_records),
+                TEST(the_end_of_a_drain_puts_its_broker_first_only_with_the_records),
+                TEST(orders_that_wait_for_their_broker_delay_a_drain_but_no_stop),
                 TEST(a_further_failure_does_not_protect_a_stop_that_has_waited),
                 TEST(a_host_without_elections_overrides_the_policy_of_a_roll),
                 TEST(a_stop_leaves_followers_that_always_trail_to_kafka),

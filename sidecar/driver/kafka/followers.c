@@ -1,4 +1,5 @@
 /* Measures the followers that followers_core.h lists. */
+#include <errno.h>
 #include <inttypes.h>
 
 #include "base/clock.h"
@@ -8,6 +9,7 @@
 
 #define REST_MS       300 /* a log that stands still for this long has no steady writer */
 #define REST_PAUSE_MS 20
+#define UNDO_ATTEMPTS 3
 
 static struct lag_source list_brokers(struct kafka *k, struct lag_broker brokers[KAFKA_NODES_MAX])
 {
@@ -112,6 +114,28 @@ void kafka_report_unfit(struct kafka *k, const struct lags *unfit)
                 return;
         k->reply->why = k->round->deferral;
         kafka_warn(k, "some leaders stay where they are, because an election could lose records");
+}
+
+int kafka_check_restore(struct kafka *k, const struct order_batch *b)
+{
+        /* Followers pause after a drain's elections, and there may be no sidecar to complete an early undo.
+         */
+        int attempts = k->request->op == DRIVER_DRAIN_UNDO ? UNDO_ATTEMPTS : 1;
+        struct lags behind;
+
+        do {
+                int r = followers_to_restore(&k->round->view, b, &k->arena, &behind);
+
+                if (r == 0)
+                        r = measure(k, &behind);
+                if (r < 0 || behind.n == 0)
+                        return r;
+        } while (--attempts > 0);
+        reason_format(&k->round->deferral,
+                      "broker %" PRId32 " must catch up on %s-%" PRId32
+                      " before its replica orders are restored",
+                      k->round->slot.orders_broker, behind.items->topic, behind.items->partition);
+        return kafka_fail(k, -EBUSY, "%s", k->round->deferral.text);
 }
 
 int kafka_find_lag(struct kafka *k, int32_t broker, struct lags *ret)

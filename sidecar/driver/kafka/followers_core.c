@@ -130,6 +130,24 @@ static bool is_compared(const struct kafka_view *v, const struct kafka_partition
         return view_node(v, p->m->leader_id) && !leader_rejects_login(v, p) && p != view_slot_partition(v);
 }
 
+int followers_to_restore(const struct kafka_view *v, const struct order_batch *b, struct arena *arena,
+                         struct lags *ret)
+{
+        int r = reserve(arena, (size_t)b->n_orders, ret);
+
+        for (const struct replica_order *o = b->orders; r == 0 && o < b->orders + b->n_orders; o++) {
+                const struct kafka_partition *p = view_partition(v, wire_str(o->topic), o->partition);
+                int32_t first = o->before[0];
+
+                if (first == p->m->replicas[0] || first == p->m->leader_id || !is_compared(v, p))
+                        continue;
+                /* An offline replica may never return, and would be first without the drain too. */
+                if (view_node(v, first)->registered && !partition_is_lost(v, p, first))
+                        add(ret, v, p, partition_has_in_sync(p, first) ? first : LAG_OUTSIDER);
+        }
+        return r;
+}
+
 int followers_on(const struct kafka_view *v, int32_t broker, struct arena *arena, struct lags *ret)
 {
         int r = reserve(arena, (size_t)view_tally(v, broker).replicas, ret);

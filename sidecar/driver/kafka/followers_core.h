@@ -29,6 +29,10 @@ struct forced_elections followers_force(const struct demotions *demoted, int32_t
 int followers_own_logs(const struct kafka_view *v, int32_t broker, bool is_drained, struct arena *arena,
                        struct lags *ret) must_check;
 
+/* The running followers that the previous orders of @b would put first. -ENOMEM. */
+int followers_to_restore(const struct kafka_view *v, const struct order_batch *b, struct arena *arena,
+                         struct lags *ret) must_check;
+
 /* The replicas on @broker that follow in an ISR. It is back when all are caught up. -ENOMEM. */
 int followers_on(const struct kafka_view *v, int32_t broker, struct arena *arena, struct lags *ret)
         must_check;

@@ -179,6 +179,8 @@ int kafka_compare_logs(struct kafka *k) must_check;
 int kafka_find_unfit(struct kafka *k, const struct order_batch *b, struct lags *ret) must_check;
 /* Says why their leaders stay. @unfit is not empty. */
 void kafka_report_unfit(struct kafka *k, const struct lags *unfit);
+/* STEP_MAY_RESTORE: -EBUSY if a replica is behind. */
+int kafka_check_restore(struct kafka *k, const struct order_batch *b) must_check;
 /* The replicas on @broker that are in the ISR, but not caught up. */
 int kafka_find_lag(struct kafka *k, int32_t broker, struct lags *ret) must_check;
 /* lag_read() at the view's brokers that respond. */

@@ -160,8 +160,7 @@ static int elect_in_rounds(struct kafka *k, struct order_batch *b, bool restore)
 int kafka_apply(struct kafka *k, struct order_batch *b, bool restore)
 {
         struct lags unfit = {0};
-        /* Kafka's own rebalance elects the first replica, so only the order from before a drain may begin
-         * with one that is behind. */
+        /* Kafka's own rebalance elects the first replica. STEP_MAY_RESTORE has checked a restoration. */
         int r = b->n_orders > 0 && !restore ? kafka_find_unfit(k, b, &unfit) : 0;
 
         if (r == 0 && unfit.n > 0) {

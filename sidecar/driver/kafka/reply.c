@@ -506,6 +506,22 @@ static json_t *demotion_json(const struct kafka_round *round)
         return body;
 }
 
+static json_t *done_json(struct kafka *k)
+{
+        const struct step *s = &k->round->step;
+        json_t *body = json_pack("{s:i, s:s, s:b, s:o*}", "broker", s->broker, "state", "none", "pending",
+                                 s->reply.pending, "holder",
+                                 k->request->op == DRIVER_UPKEEP ? kafka_holder_json(k, s->broker) : NULL);
+        struct reason cause;
+
+        if (k->request->op == DRIVER_DRAIN_UNDO && step_defers_restore(s)) {
+                reason_format(&cause, "%.400s; without a sidecar, repeat the undo then",
+                              k->round->deferral.text);
+                (void)json_object_set_new(body, "cause", text_json(cause.text));
+        }
+        return body;
+}
+
 int kafka_reply(struct kafka *k)
 {
         const struct step *s = &k->round->step;
@@ -543,10 +559,6 @@ int kafka_reply(struct kafka *k)
         case REPLY_STALE:
                 return worker_reject(k->reply, DRIVER_ENDED, "stale", "the broker has restarted since");
         default:
-                return worker_respond(
-                        k->reply, DRIVER_OK,
-                        json_pack("{s:i, s:s, s:b, s:o*}", "broker", s->broker, "state", "none", "pending",
-                                  s->reply.pending, "holder",
-                                  k->request->op == DRIVER_UPKEEP ? kafka_holder_json(k, s->broker) : NULL));
+                return worker_respond(k->reply, DRIVER_OK, done_json(k));
         }
 }

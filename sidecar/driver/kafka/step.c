@@ -104,6 +104,8 @@ static int perform(struct kafka *k, enum step_action action)
                 return kafka_probe_leaders(k, subject(k), &s->led, &s->successors_serve);
         case STEP_READ_ORDERS:
                 return read_orders(k);
+        case STEP_MAY_RESTORE:
+                return kafka_check_restore(k, s->batch);
         case STEP_RESTORE:
                 log_kept(s->batch);
                 return kafka_apply(k, s->batch, true);
@@ -133,6 +135,7 @@ static const char *consequence_of(const struct kafka *k, enum step_action action
         case STEP_RESTORE:
                 return outcome == STEP_DENIED ? NULL : NO_RESTORE;
         case STEP_READ_ORDERS:
+        case STEP_MAY_RESTORE:
         case STEP_RESTORE_REST:
                 return NO_RESTORE;
         case STEP_APPLY_DEMOTIONS:

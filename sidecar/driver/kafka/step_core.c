@@ -405,10 +405,17 @@ static bool record_progress(struct step *s)
         return true;
 }
 
+bool step_defers_restore(const struct step *s)
+{
+        return s->did[STEP_MAY_RESTORE] != STEP_NOT_DONE && s->did[STEP_MAY_RESTORE] != STEP_OK;
+}
+
 /* A failure must not block a stop that needs only the slot. */
 static int restore(struct step *s)
 {
         if (s->access != SLOT_READ || !must_restore(s) || s->did[STEP_WRITE_RESTORED] || s->restore_failed)
+                return GO_ON;
+        if (step_defers_restore(s))
                 return GO_ON;
         if (record_progress(s))
                 return STEP_WRITE_RESTORED;
@@ -422,7 +429,7 @@ static int restore(struct step *s)
                                                       .done = done,
                                                       .valid = true,
                                                       .complete = done >= s->n_saved};
-                return STEP_RESTORE;
+                return s->did[STEP_MAY_RESTORE] ? STEP_RESTORE : STEP_MAY_RESTORE;
         }
         /* Kafka rejects any order for a partition on a cordoned directory, including the one that it has. */
         if (s->did[STEP_RESTORE] == STEP_DENIED && !s->did[STEP_RESTORE_REST]) {
@@ -522,6 +529,14 @@ static bool presence_is_due(const struct step *s)
         return now_ms == 0 || seen_ms == 0 || now_ms - seen_ms >= STEP_PRESENCE_MS;
 }
 
+/* A catch-up can be long, and each attempt needs a fresh view, so the other brokers' sidecars do not poll. */
+static bool keeps_restoring(const struct step *s)
+{
+        if (step_defers_restore(s))
+                return s->client->is_gate || s->own_node == s->slot->orders_broker;
+        return must_restore(s) && !s->restore_failed;
+}
+
 static int upkeep(struct step *s)
 {
         struct step_reply reply = {.kind = REPLY_DONE};
@@ -553,7 +568,7 @@ static int upkeep(struct step *s)
                 return step_end(s, REPLY_NO_SLOT);
         reply.pending = s->did[STEP_CREATE] ||
                         (s->did[STEP_APPLY_DEMOTIONS] == STEP_OK && s->batch->n_orders > 0) ||
-                        (must_restore(s) && !s->restore_failed) || slot_held_by(s->slot, s->own_node);
+                        keeps_restoring(s) || slot_held_by(s->slot, s->own_node);
         if (!presence_is_due(s))
                 return step_reply(s, reply);
         slot_node(s->slot, s->own_node)->seen_ms = SLOT_NOW;
@@ -627,6 +642,9 @@ static int restore_after_undo(struct step *s)
                 return step_require(s, s->did[STEP_RESTORE] ? last : STEP_READ_ORDERS);
         if (!step_knows_slot(s))
                 return step_end(s, REPLY_NO_SLOT);
+        /* The drain is over, and upkeep restores the orders once the broker has caught up. */
+        if (step_defers_restore(s))
+                return done(s, false);
         return s->slot->has_orders && s->slot->orders_broker == s->broker ? STEP_RETRY : done(s, false);
 }
 

@@ -53,6 +53,7 @@ enum step_action {
         STEP_REVERT,          /* write the previous orders of `batch` */
         STEP_PROBE,           /* set `led` and `successors_serve` */
         STEP_READ_ORDERS,     /* set `saved`, and add the reassignments to the view */
+        STEP_MAY_RESTORE,     /* fails if `batch` would put a replica first that is behind */
         STEP_RESTORE,         /* apply `batch` backward */
         STEP_RESTORE_REST,    /* the same */
         STEP_ELECT,           /* hold the elections of `batch` */
@@ -281,6 +282,9 @@ void step_judge(struct step *s);
 /* What the step has found that bears on the stop of the request's node. A stop and a check both rule on it.
  * It also times the node's silence in the client's memory. */
 struct stop_facts step_facts(struct step *s);
+/* Whether the orders of a drain that has ended stay, because Kafka's rebalance would elect its broker while
+ * it is behind. */
+bool step_defers_restore(const struct step *s);
 /* What STEP_COMPARE has found. Before that, the records are unknown. */
 struct shortfall step_shortfall(const struct step *s);
 /* Whether the reply may count the records at risk, for which `logs_rest` is worth a wait. */

@@ -549,6 +549,9 @@ static int begin_batch(struct step *s, struct slot_drain *h)
         if (slot->has_orders && slot->orders_broker != s->broker && slot_held_by(slot, slot->orders_broker) &&
             ask_of(s)->before_stop && !ask_of(s)->renew_only)
                 return give_verdict(s, STATE_CLEARED);
+        /* They also stay while it is behind, for which only an operator's drain waits. */
+        if (step_defers_restore(s) && (ask_of(s)->before_stop || is_forced(s)) && !ask_of(s)->renew_only)
+                return give_verdict(s, STATE_CLEARED);
         /* Changing the same partitions would make another broker's saved orders unrecognizable. */
         if (slot->has_orders && slot->orders_broker != s->broker)
                 return s->restore_failed ? fall_back(s, STEP_RESTORE)
