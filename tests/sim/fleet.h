@@ -70,6 +70,7 @@ struct stop {
         char id[16];
         struct drain core;
         /* The judge's notes. */
+        bool has_waited;             /* for replicas */
         int64_t heard_ms;            /* when a request could first be recorded; or NEVER */
         int64_t advanced_ms;         /* when an earlier waiter last left the queue */
         int64_t unsafe_ms, apart_ms; /* when it last had a reason to wait, and not to join its rack */

@@ -90,6 +90,19 @@ static struct ruling decision_of(const struct step_reply *r)
         return r->ruling;
 }
 
+static bool lacks_replicas_without(const struct member *m)
+{
+        fake_for_each_partition (p, &k->now) {
+                int32_t others = 0;
+
+                for (int32_t i = 0; i < p->n_isr; i++)
+                        others += p->isr[i] != m->id && k->now.nodes[p->isr[i]].up;
+                if (fake_hosts(p, m->id) && others < (p->min_isr ?: m->node->min_isr))
+                        return true;
+        }
+        return false;
+}
+
 static struct drain_event respond(struct member *m, const struct request *q)
 {
         struct fake_client *c = &clients[m->id];
@@ -126,8 +139,9 @@ static struct drain_event respond(struct member *m, const struct request *q)
         reply = fake_serve(k, c);
         /* Exception: a check has not waited, so it cannot know that an outage began during the stop's wait.
          */
-        if (c->step.judged && c->check.sum.prolongs > 0 && reply.state != STATE_CLUSTER_STOP)
+        if (m->stop.has_waited && lacks_replicas_without(m) && decision_of(&reply).gap == GAP_UNSAFE)
                 predicted.gap = MAX(predicted.gap, (enum stop_gap)GAP_UNSAFE);
+        m->stop.has_waited |= reply.kind == REPLY_WAIT && reply.ruling.cause == CAUSE_REPLICAS;
         /* While leaders move, there is no decision yet. */
         if (predicts && later.cause == predicted.cause && decision_of(&reply).decision != RULING_NONE)
                 judge_prediction(m, q, predicted, decision_of(&reply));
