@@ -83,6 +83,7 @@ class FiveBrokers(LinkCase):
         leader, first, second = self.leader, *self.further
         self.create([leader, first, second])
         with network.blocking([(first, leader), (second, leader), (leader, first), (leader, second)]):
+            self.write(leader, acks=1)
             c.wait_for("it has lost both followers", lambda: leader.metric("stepdown_unreachable_brokers") == 2
                        and leader.metric("stepdown_under_min_isr_partitions"))
             self.write(leader, acks=1)
