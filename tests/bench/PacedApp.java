@@ -1,6 +1,7 @@
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -27,6 +28,9 @@ public class PacedApp {
 
     static void report(String event, String text) {
         System.out.println(event + " " + System.currentTimeMillis() + " " + text);
+        if (text.startsWith("work")) {
+            LockSupport.parkNanos(10_000_000);
+        }
     }
 
     /** One record per transaction, which counts as acknowledged at the commit. Any error ends the process. */

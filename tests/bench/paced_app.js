@@ -1,5 +1,6 @@
 /* eslint-env node */
 // The kafkajs application of the restart benchmark; see paced_apps.py.
+const { setTimeout: sleep } = require('timers/promises');
 const { Kafka, logLevel } = require('kafkajs');
 
 const [bootstrap, topic, tuned] = process.argv.slice(3);
@@ -13,7 +14,12 @@ async function main() {
   consumer.on(consumer.events.CRASH, (event) => report('error', event.payload.error.message));
   await Promise.all([consumer.connect(), producer.connect()]);
   await consumer.subscribe({ topic, fromBeginning: true });
-  await consumer.run({ eachMessage: async ({ message }) => report('consumed', message.value) });
+  await consumer.run({
+    eachMessage: async ({ message }) => {
+      report('consumed', message.value);
+      if (String(message.value).startsWith('work')) await sleep(10);
+    },
+  });
   let number = 0;
   setInterval(() => {
     const value = `${number++}:${Date.now()}`;

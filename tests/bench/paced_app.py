@@ -10,7 +10,7 @@ import threading
 import time
 
 CLIENT, BOOTSTRAP, TOPIC = sys.argv[1:4]
-PAUSE_S = 0.05
+PAUSE_S, WORK_S = 0.05, 0.01
 
 
 def now_ms():
@@ -20,6 +20,8 @@ def now_ms():
 def report(event, text):
     text = text.decode() if isinstance(text, bytes) else repr(text)
     os.write(1, f"{event} {now_ms()} {text}\n".encode())
+    if text.startswith("work") and CLIENT != "aiokafka":
+        time.sleep(WORK_S)
 
 
 def values():
@@ -77,7 +79,9 @@ async def with_aiokafka():
     async def consume():
         while True:
             try:
-                report("consumed", (await consumer.getone()).value)
+                report("consumed", value := (await consumer.getone()).value)
+                if value.startswith(b"work"):
+                    await asyncio.sleep(WORK_S)
             except aiokafka.errors.KafkaError as e:
                 report("error", e)
 

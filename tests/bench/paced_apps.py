@@ -2,7 +2,8 @@
 
 An application is started with CLIENT BOOTSTRAP TOPIC [tuned]. It sends "NUMBER:MILLISECONDS" every 50 ms, and prints
 "EVENT MILLISECONDS TEXT" for each record that was `acked` or `consumed`, and for each `error` that reaches it. With
-PACED_TRACE=1 in the environment, the Go clients write their own logs to standard error.
+PACED_TRACE=1 in the environment, the Go clients write their own logs to standard error. A record that begins with
+"work" takes its consumer 10 ms.
 """
 
 import collections
@@ -19,6 +20,7 @@ from kraft_cluster import output_of
 
 HERE = Path(__file__).resolve().parent
 CLIENTS = ("java", "confluent-kafka", "aiokafka", "kafka-python", "kafkajs", "franz-go", "sarama", "kafka-go")
+OLD_CLIENTS = ("java@2.8", "java@3.2", "java@3.6", "confluent-kafka@2.3", "sarama@1.43")
 Event = collections.namedtuple("Event", "kind at_ms text")
 
 
@@ -41,6 +43,10 @@ def launchers():
         "kafkajs": (["node", HERE / "paced_app.js"], path | {"NODE_PATH": f"{installed}/kafkajs/node_modules"}),
         **dict.fromkeys(("confluent-kafka", "aiokafka", "kafka-python"), python),
         **dict.fromkeys(("franz-go", "sarama", "kafka-go"), ([installed / "go-paced"], {})),
+        **{f"java@{version}": (["java", "-cp", f"{installed}/java:{installed}/old-java/{version}/*", "PacedApp"], {})
+           for version in ("2.8", "3.2", "3.6")},
+        "confluent-kafka@2.3": (python[0], {"PYTHONPATH": f"{installed}/old-librdkafka"}),
+        "sarama@1.43": ([installed / "go-paced-old"], {}),
     }
 
 
@@ -58,8 +64,15 @@ class App:
         self.parsed, self.parsed_bytes = [], 0
         self.output, self.log = cluster.dir / f"{topic}.events", cluster.dir / f"{topic}.log"
         with self.output.open("wb") as output, self.log.open("wb") as log:
-            self.process = subprocess.Popen([*command, client, cluster.bootstrap, topic, *(["tuned"] if tuned else [])],
-                                            stdin=subprocess.DEVNULL, stdout=output, stderr=log, env=os.environ | env)
+            arguments = [client.partition("@")[0], cluster.bootstrap, topic, *(["tuned"] if tuned else [])]
+            self.process = subprocess.Popen([*command, *arguments], stdin=subprocess.DEVNULL, stdout=output, stderr=log,
+                                            env=os.environ | env)
+
+    def give_work(self, partition, seconds):
+        """Writes a backlog to one partition."""
+        lines = "".join(f"work{number}:{now_ms()}\n" for number in range(100 * seconds))
+        subprocess.run(["kcat", "-b", self.cluster.bootstrap, "-t", self.topic, "-Pp", str(partition),
+                        "-X", "linger.ms=100"], input=lines, text=True, timeout=60, check=True)
 
     def close(self):
         self.process.kill()
@@ -124,4 +137,7 @@ def sent_ms(event):
 def delays(events, kind, from_ms, until_ms):
     """For each record sent in that period. One that is consumed again after a rebalance counts the first time."""
     first = {e.text: e for e in reversed(events) if e.kind == kind}
-    return [e.at_ms - sent_ms(e) for e in first.values() if from_ms <= sent_ms(e) < until_ms]
+    # A record that waits behind a backlog is late only from its end. A pause within the backlog counts too.
+    work = sorted(e.at_ms for e in first.values() if e.text.startswith("work") and from_ms <= sent_ms(e) < until_ms)
+    return [later - earlier for earlier, later in itertools.pairwise(work)] + [
+        e.at_ms - max([sent_ms(e), *work[-1:]]) for e in first.values() if from_ms <= sent_ms(e) < until_ms]

@@ -27,6 +27,9 @@ func report(event string, value []byte, err error) {
 		event, value = "error", []byte(err.Error())
 	}
 	fmt.Printf("%s %d %s\n", event, time.Now().UnixMilli(), value)
+	if strings.HasPrefix(string(value), "work") {
+		time.Sleep(10 * time.Millisecond)
+	}
 }
 
 func sendForever(send func(value []byte)) {
