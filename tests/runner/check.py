@@ -37,7 +37,7 @@ from stages import Phase
 LOGS = jobs.ROOT / "build/check"
 LAST_RUN = "last-run.json"
 NEED_ALL_PACKAGES = ("build-kubernetes", "build-images", "fetch-clients", "build-packages", "build-portable",
-                     "fetch-debian", "newcomer")
+                     "fetch-applications", "fetch-debian", "newcomer")
 
 
 class Run:

@@ -121,7 +121,7 @@ DEFERRED = {
 SLOTS = {"faults/test_faults": 3, "hostile/test_floods": 2, "soak/test_soak": 2, "peers": 2, "kafka": 2,
          "kafka/test_streams": 3, "clients": 2, "clients/test_debian": 1, "clients/test_published": 1,
          "cluster/test_zookeeper_tls": 2, "kafka/test_comparison_tables": 3, "demo": 3, "faults/test_pauses": 2,
-         "faults/test_cross": 2}
+         "faults/test_cross": 2, "applications": 2}
 
 
 def build(directory, *options, cc="gcc"):
@@ -226,6 +226,7 @@ def build_stages():
         stage("fetch-kafka-apps", "the same for Kafka Streams, Connect and MirrorMaker 2",
               [Job(name, [SETUP, "kafka", f"--{name}"]) for name in ("apps", "mirror")]),
         stage("fetch-clients", "clients from their registries", [Job("fetch", ["tests/clients/install"])]),
+        stage("fetch-applications", "applications from Maven", [Job("fetch", ["tests/applications/install"])]),
         stage("fetch-schemas", "the Kubernetes API schemas", [Job("fetch", [*prepare, "schemas"], support)]),
         stage("fetch-promtool", "promtool, for the lint stage", [Job("fetch", [SETUP, "promtool"])]),
         stage("build-images", "the container images",
@@ -396,6 +397,8 @@ def long_stages():
         stage("clients", "eight clients and Kafka's tools",
               slow(python("clients", without=["test_debian", "test_published", "test_suites"])),
               "fetch-clients", may_skip=False),
+        stage("applications", "Flink, Spark, Spring Kafka and Debezium through a roll and a crash",
+              slow(python("applications")), "fetch-applications", may_skip=False),
         # Their timeouts assume an idle machine.
         stage("clients-suites", "three clients' own test suites", slow(suites),
               "fetch-clients", may_skip=False, phase=Phase.ALONE),

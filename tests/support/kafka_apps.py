@@ -1,7 +1,8 @@
-"""Applications from Apache Kafka's distribution, each in its own JVM, as clients of a Stepdown cluster."""
+"""Java applications, each in its own JVM, as clients of a Stepdown cluster."""
 
 import os
 import subprocess
+import threading
 
 import cluster as c
 from downloads import kafka_jars
@@ -39,6 +40,24 @@ class Application:
             self.process.wait()
             self.process.stdin.close()
         self.process = None
+
+
+class Appender(threading.Thread):
+    """Appends the lines 0, 1, 2 and so on to a file or a descriptor."""
+
+    def __init__(self, path, template="{}"):
+        super().__init__()
+        self.path, self.template, self.lines, self.over = path, template, 0, threading.Event()
+
+    def run(self):
+        with open(self.path, "w", buffering=1) as file:
+            while not self.over.wait(0.02):
+                print(self.template.format(self.lines), file=file)
+                self.lines += 1
+
+    def finish(self):
+        self.over.set()
+        self.join()
 
 
 def complete_lines(path):
