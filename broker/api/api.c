@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "api/drain_wait.h"
-#include "api/forward.h"
+#include "api/remedy/drain_wait.h"
+#include "api/remedy/forward.h"
 #include "api/guards.h"
-#include "api/relay.h"
+#include "api/remedy/relay.h"
+#include "api/to_controller.h"
+#include "api/remedy/remedy.h"
 #include "api/session.h"
 #include "api/throttle.h"
 #include "api/transactions.h"
@@ -305,15 +307,10 @@ static void dispatch_on_bulk_thread(struct net_request *net, void *userdata)
         dispatch(userdata, net, &h, header_len, wire_api_find(h.api_key), find_handler(h.api_key), true);
 }
 
-/* Consumers send FindCoordinator behind a long-polling Fetch. If its response comes later than librdkafka's
- * retry of a commit, that client can keep dropping the new coordinator until its session times out. */
 static void wait_turn(struct api *a, struct net_request *net, int16_t key)
 {
         net_request_wait_turn(net);
-        if (key != KEY_FIND_COORDINATOR)
-                return;
-        net_request_mark_urgent(net);
-        replica_manager_hurry(a->env.replicas, net->connection);
+        remedy_note_queued(a, net, key);
 }
 
 /* A transactional Produce may wait for its coordinator, and one with acks=0 for a leadership transfer. The
@@ -409,8 +406,7 @@ int api_new(const struct api_env *env, struct api **ret)
         a->lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
         list_init(&a->control_queue);
         a->control_paused = true;
-        strays_init(&a->strays);
-        strays_init(&a->insisting);
+        a->attempts.lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
         forward_metrics_register();
         session_metrics_register();
         guard_metrics_register();
@@ -449,8 +445,7 @@ struct api *api_free(struct api *a)
                 if (a->latency[i].name)
                         metrics_unregister(&a->latency[i]);
         auto_create_done(&a->auto_create);
-        strays_done(&a->strays);
-        strays_done(&a->insisting);
+        (void)pthread_mutex_destroy(&a->attempts.lock);
         (void)pthread_mutex_destroy(&a->lock);
         free(a->latency);
         free(a->labels);

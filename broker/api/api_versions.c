@@ -3,8 +3,7 @@
 
 #include <errno.h>
 
-#include "api/client_library_core.h"
-#include "api/session.h"
+#include "api/remedy/remedy.h"
 #include "replica/metadata_cache.h"
 #include "wire/api_versions.h"
 
@@ -44,10 +43,8 @@ static int16_t check_destination(const struct api_env *env, const struct api_ver
 void api_handle_api_versions(struct api_request *r)
 {
         struct api_versions_response *res = api_response_new(r);
-        const struct api_versions_request *req = r->body;
 
-        r->session->is_recent_rdkafka =
-                client_is_recent_rdkafka(req->client_software_name, req->client_software_version);
+        remedy_note_api_versions(r);
         if (res)
                 res->error_code = check_destination(&r->api->env, r->body);
         if (!res || (res->error_code == KAFKA_NONE && fill(&r->arena, res) < 0)) {

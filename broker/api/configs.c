@@ -4,7 +4,7 @@
  * for the controller. So whoever gets a request passes it on to the controller, which alone writes. */
 #include "api/request.h"
 
-#include "api/forward.h"
+#include "api/to_controller.h"
 #include "controller/controller.h"
 #include "wire/alter_configs.h"
 #include "wire/describe_configs.h"

@@ -1,12 +1,12 @@
 /* FindCoordinator (10) and AllocateProducerIds (67). */
 #include "api/request.h"
 
-#include "api/drain_wait.h"
+#include "api/remedy/remedy.h"
 #include "api/guards.h"
 #include "base/clock.h"
 #include "group/coordinator.h"
 #include "replica/internal_host.h"
-#include "replica/metadata_failover.h"
+#include "replica/metadata_cache.h"
 #include "txn/coordinator.h"
 #include "wire/allocate_producer_ids.h"
 #include "wire/find_coordinator.h"
@@ -89,14 +89,6 @@ static struct find_coordinator_response_coordinator find(struct api_request *r, 
         return c;
 }
 
-static bool names_suspect(const struct api_request *r, const struct find_coordinator_response *res)
-{
-        for (int32_t i = 0; i < res->coordinators.n; i++)
-                if (metadata_cache_is_suspect(r->api->env.metadata, res->coordinators.items[i].node_id))
-                        return true;
-        return r->header.api_version < 4 && metadata_cache_is_suspect(r->api->env.metadata, res->node_id);
-}
-
 void api_handle_find_coordinator(struct api_request *r)
 {
         const struct find_coordinator_request *req = r->body;
@@ -121,7 +113,7 @@ void api_handle_find_coordinator(struct api_request *r)
         for (int32_t i = 0; i < req->coordinator_keys.n; i++)
                 res->coordinators.items[res->coordinators.n++] =
                         find(r, req->key_type, req->coordinator_keys.items[i]);
-        if (!names_suspect(r, res) || !drain_wait_hold(r->api->failover_wait, r))
+        if (!remedy_hold_coordinator(r, res))
                 api_reply(r, res);
 }
 

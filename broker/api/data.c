@@ -4,12 +4,12 @@
 
 #include <errno.h>
 
-#include "api/forward.h"
+#include "api/remedy/forward.h"
 #include "api/guards.h"
+#include "api/remedy/remedy.h"
 #include "api/session.h"
 #include "api/throttle.h"
 #include "api/transactions.h"
-#include "base/clock.h"
 #include "log/cache_load.h"
 #include "log/segment.h"
 #include "replica/metadata_cache.h"
@@ -29,53 +29,12 @@ static void reply_with(struct api_request *r, struct replica_response *res)
         (void)replica_response_free(res);
 }
 
-/* @topic: null where the client says ids, and needs no help. */
-static void note_refusal(struct api_request *r, struct wire_str topic, int32_t partition, int16_t error)
-{
-        if (topic.len > 0 &&
-            (error == KAFKA_NOT_LEADER_OR_FOLLOWER || error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION))
-                (void)strays_refused(&r->api->strays, r->net->peer, topic, partition, clock_mono_ms());
-}
-
-static void note_produce_refusals(struct api_request *r, const struct produce_response *res)
-{
-        for (int32_t i = 0; i < res->responses.n; i++) {
-                const struct produce_response_topic *t = &res->responses.items[i];
-
-                for (int32_t j = 0; j < t->partition_responses.n; j++)
-                        note_refusal(r, t->name, t->partition_responses.items[j].index,
-                                     t->partition_responses.items[j].error_code);
-        }
-}
-
-static void note_fetch_refusals(struct api_request *r, const struct fetch_response *res)
-{
-        for (int32_t i = 0; i < res->responses.n; i++) {
-                const struct fetch_response_topic *t = &res->responses.items[i];
-
-                for (int32_t j = 0; j < t->partitions.n; j++)
-                        note_refusal(r, t->topic, t->partitions.items[j].partition_index,
-                                     t->partitions.items[j].error_code);
-        }
-}
-
-static void note_listing_refusals(struct api_request *r, const struct list_offsets_response *res)
-{
-        for (int32_t i = 0; i < res->topics.n; i++) {
-                const struct list_offsets_response_topic *t = &res->topics.items[i];
-
-                for (int32_t j = 0; j < t->partitions.n; j++)
-                        note_refusal(r, t->name, t->partitions.items[j].partition_index,
-                                     t->partitions.items[j].error_code);
-        }
-}
-
 static void finish_produce(struct api_request *r, struct replica_response *res)
 {
         if (res && res->failed) {
                 struct produce_response *body = (struct produce_response *)res->body;
 
-                note_produce_refusals(r, body);
+                strays_note_produce(r, body);
                 api_translate_hints(r, body->node_endpoints.items, &body->node_endpoints.n);
         }
         if (!r->silent) {
@@ -179,7 +138,7 @@ static void on_fetched(struct replica_response *res, void *userdata)
         struct buf out = {0};
 
         if (res && res->failed)
-                note_fetch_refusals(r, res->body);
+                strays_note_fetch(r, res->body);
         if (body) {
                 api_translate_hints(r, body->node_endpoints.items, &body->node_endpoints.n);
                 guard_note_fetch_session(r, body->session_id);
@@ -294,8 +253,6 @@ void api_handle_produce(struct api_request *r)
         r->silent = req->acks == 0;
         throttle_produce(r);
         atomic_store_explicit(&session->has_produced, true, memory_order_relaxed);
-        if (r->header.api_version >= PRODUCE_HINT_VERSION)
-                atomic_store_explicit(&session->takes_hints, true, memory_order_relaxed);
         if (req->transactional_id.len > 0) {
                 api_guard_produce(r, produce_guarded);
                 return;
@@ -313,8 +270,7 @@ void api_handle_fetch(struct api_request *r)
         struct fetch_request *req = r->body;
         struct api_input in = api_take_input(r);
 
-        if (r->header.api_version >= FETCH_ENDPOINTS_VERSION)
-                atomic_store_explicit(&r->session->takes_hints, true, memory_order_relaxed);
+        remedy_prepare_fetch(r, &call);
         call.may_lend = true;
         r->patience_ms = req->max_wait_ms;
         if (throttle_admit_fetch(r, req))
@@ -356,7 +312,7 @@ static void list_some_offsets(void *userdata)
                         return;
                 }
         }
-        note_listing_refusals(r, l->offsets.response);
+        strays_note_listing(r, l->offsets.response);
         api_reply(r, l->offsets.response);
 }
 

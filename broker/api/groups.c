@@ -1,7 +1,7 @@
 /* The group APIs, which run on the coordinator's loop. */
 #include "api/request.h"
 
-#include "api/forward.h"
+#include "api/remedy/forward.h"
 #include "api/guards.h"
 #include "api/session.h"
 #include "group/coordinator.h"

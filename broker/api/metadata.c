@@ -4,12 +4,10 @@
 
 #include <errno.h>
 
-#include "api/drain_wait.h"
 #include "api/guards.h"
-#include "api/session.h"
+#include "api/remedy/remedy.h"
 #include "base/clock.h"
-#include "replica/metadata_failover.h"
-#include "replica/replica_manager.h"
+#include "replica/metadata_cache.h"
 #include "wire/create_topics.h"
 #include "wire/describe_cluster.h"
 #include "wire/internal_topics.h"
@@ -51,43 +49,6 @@ static void create_missing(struct api_request *r, struct metadata_response *res)
         req.topics.items = topics;
         req.topics.n = n;
         r->api->env.auto_create(&req, r->api->env.userdata);
-}
-
-/* @t as a client hears of it that we have refused for a while, and that asks again and again. */
-static void tell_strays(struct api_request *r, struct metadata_response_topic *t, int64_t now_ms)
-{
-        int64_t suppressed;
-
-        for (int32_t i = 0; i < t->partitions.n; i++) {
-                struct metadata_response_partition *p = &t->partitions.items[i];
-
-                if (!strays_take(&r->api->strays, r->net->peer, t->name, p->partition_index, now_ms))
-                        continue;
-                p->leader_id = -1;
-                p->error_code = KAFKA_LEADER_NOT_AVAILABLE;
-                if (slog_gate_pass(&r->api->freed, now_ms, &suppressed))
-                        slog_notice(
-                                "client-freed",
-                                "a client keeps using a stale partition leader; prompting a metadata refresh",
-                                SL_STR("peer", r->net->peer), SL_STR("topic", t->name.data),
-                                SL_INT("partition", p->partition_index), SL_INT("suppressed", suppressed));
-        }
-}
-
-/* The controller hears of an offline replica later than its clients do. If this broker still named itself,
- * the response could reach a client after one that names the successor, and librdkafka would then keep the
- * partition here. tell_strays() cannot free it once the broker has exited. */
-static void disown_offline(struct api_request *r, struct metadata_response_topic *t)
-{
-        for (int32_t i = 0; i < t->partitions.n; i++) {
-                struct metadata_response_partition *p = &t->partitions.items[i];
-
-                if (p->leader_id != r->api->env.broker_id ||
-                    !replica_manager_is_offline(r->api->env.replicas, t->name, p->partition_index))
-                        continue;
-                p->leader_id = -1;
-                p->error_code = KAFKA_LEADER_NOT_AVAILABLE;
-        }
 }
 
 /* Kafka's AclOperation, as bits. */
@@ -133,65 +94,6 @@ static void tell_rights(struct api_request *r, const struct metadata_request *re
                                 api_topic_rights(r, res->topics.items[i].name);
 }
 
-static bool leads_any(const struct metadata_response *res, int32_t broker_id)
-{
-        for (int32_t i = 0; i < res->topics.n; i++)
-                for (int32_t k = 0; k < res->topics.items[i].partitions.n; k++)
-                        if (res->topics.items[i].partitions.items[k].leader_id == broker_id)
-                                return true;
-        return false;
-}
-
-static bool has_partitions(const struct metadata_response *res)
-{
-        for (int32_t i = 0; i < res->topics.n; i++)
-                if (res->topics.items[i].partitions.n > 0)
-                        return true;
-        return false;
-}
-
-/* Tools find the brokers by asking for all topics, for none, or for one that does not exist, and must see
- * every broker. Consumers send such requests too, for example to find their coordinator. */
-static bool is_from_application(const struct api_request *r, const struct metadata_response *res)
-{
-        const struct metadata_request *req = r->body;
-
-        return (req->topics.n > 0 && has_partitions(res)) || atomic_load(&r->session->has_validated);
-}
-
-/* A client that follows leader hints over this connection needs no help. librdkafka can even lose a partition
- * for a second if one response both moves it and omits its old leader. */
-static bool may_omit(const struct api_request *r)
-{
-        return r->api->env.forwarding_ms > 0 && !atomic_load(&r->session->takes_hints);
-}
-
-/* A client closes its connections to a broker that Metadata omits. Several clients otherwise notice the exit
- * only when they next use the connection, after leadership has returned, and then back off for seconds. */
-static void omit_drained(struct api_request *r, struct metadata_response *res)
-{
-        int64_t now_ms = clock_mono_ms();
-        bool controller_omitted = false;
-        int32_t kept = 0;
-
-        for (int32_t i = 0; i < res->brokers.n; i++) {
-                int32_t id = res->brokers.items[i].node_id;
-                struct metadata_broker b;
-
-                if (!metadata_cache_broker(r->api->env.metadata, id, &b) || b.drained_ms == 0 ||
-                    now_ms >= b.drained_ms + r->api->env.forwarding_ms || leads_any(res, id))
-                        res->brokers.items[kept++] = res->brokers.items[i];
-                else if (id == res->controller_id)
-                        controller_omitted = true;
-        }
-        if (kept == 0)
-                return;
-        res->brokers.n = kept;
-        /* kafkajs fails an admin call if the controller is not listed. Any broker forwards such calls. */
-        if (controller_omitted)
-                res->controller_id = res->brokers.items[0].node_id;
-}
-
 /* librdkafka 2.10 and later discard all their brokers, sometimes for good, if a response has topics but no
  * brokers (librdkafka#5301). After a disconnect, every client keeps its metadata and tries another broker. */
 static void turn_away(struct api_request *r)
@@ -234,32 +136,14 @@ static void respond(struct api_request *r)
                 create_missing(r, res);
         if (is_filling)
                 metadata_admit_filling(res);
-        if (may_omit(r) && is_from_application(r, res))
-                omit_drained(r, res);
-        /* After a crash too, one response must not both move a partition and omit its old leader. */
-        if (r->session->is_recent_rdkafka && is_from_application(r, res))
-                metadata_cache_list_suspect(r->api->env.metadata,
-                                            r->listener->secondary ? r->listener->name : "", &r->arena, res);
         tell_rights(r, req, res);
-        for (int32_t i = 0; i < res->topics.n; i++)
-                disown_offline(r, &res->topics.items[i]);
-        if (strays_any(&r->api->strays, clock_mono_ms())) {
-                for (int32_t i = 0; i < res->topics.n; i++)
-                        tell_strays(r, &res->topics.items[i], clock_mono_ms());
-        }
+        remedy_amend_metadata(r, res);
         api_reply(r, res);
 }
 
 void api_handle_metadata(struct api_request *r)
 {
-        const struct metadata_request *req = r->body;
-        /* A producer's acknowledgements would queue behind the response. */
-        bool may_wait = req->topics.n > 0 && may_omit(r) && !atomic_load(&r->session->has_produced);
-
-        if (metadata_cache_names_suspect(r->api->env.metadata, req, r->header.api_version) &&
-            drain_wait_hold(r->api->failover_wait, r))
-                return;
-        if (!may_wait || !drain_wait_hold(r->api->drain_wait, r))
+        if (!remedy_hold_metadata(r))
                 respond(r);
 }
 

@@ -6,7 +6,7 @@
 
 #include "api/api.h"
 #include "api/auto_create.h"
-#include "api/strays.h"
+#include "api/remedy/attempts.h"
 #include "auth/acl.h"
 #include "base/arena.h"
 #include "base/metrics.h"
@@ -84,8 +84,8 @@ struct api {
         struct api_commander commander; /* control loop only */
         struct slog_gate refusals, freed, slow, failed_logins, denials, throttles, dir_moves, deferrals,
                 too_early;
-        struct strays strays;    /* [any thread] */
-        struct strays insisting; /* [any thread] forward.c, as are the next five */
+        struct attempts attempts; /* [any thread] for remedy/, as is all up to the lock */
+        _Atomic int64_t strays_until_ms;
         struct relay *relay;
         _Atomic int64_t produced_ms, heartbeat_ms, stray_ms, paused_until_ms;
         struct drain_wait *drain_wait, *failover_wait;

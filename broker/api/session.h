@@ -2,6 +2,7 @@
  * read it; the SASL state belongs to the connection's loop. */
 #pragma once
 
+#include "api/remedy/client_library_core.h"
 #include "api/request.h"
 #include "auth/sasl.h"
 
@@ -23,9 +24,9 @@ struct api_session {
         _Atomic int n_silent;           /* Produce requests with acks=0 that have not ended */
         bool produces_in_turn;          /* one of them has outlasted its handler; connection's loop */
         atomic_bool has_produced;       /* it is a producer's connection */
-        atomic_bool takes_hints;        /* its Produce or Fetch responses can name a new leader (KIP-951) */
         atomic_bool has_validated;      /* it is a consumer's: admin clients send no OffsetForLeaderEpoch */
-        bool is_recent_rdkafka;
+        _Atomic enum client_library library; /* as its ApiVersions request names it */
+        _Atomic int16_t handshake_version;   /* of that request */
 };
 
 /* Creates the session if needed. false: the frame is no Kafka request, or cannot be served, and is dealt

@@ -1,8 +1,8 @@
 #include "api/throttle.h"
 
-#include "api/forward.h"
+#include "api/remedy/forward.h"
 #include "api/guards.h"
-#include "api/relay.h"
+#include "api/remedy/relay.h"
 #include "api/session.h"
 #include "base/clock.h"
 #include "security/store.h"

@@ -178,70 +178,26 @@ static void read_all(struct fetch_op *op, struct reading *rd)
 
 /* --- saying it --- */
 
-static bool follows_transfer(const struct fetch_op *op)
-{
-        int64_t transfer_ms = atomic_load(&op->m->transfer_ms);
-
-        return op->replica_id == -1 && transfer_ms > 0 &&
-               clock_mono_ms() < transfer_ms + op->m->options.forwarding_ms;
-}
-
-/* Whether to name the leader as the preferred replica instead of returning an error, which some clients
- * answer with a backoff of seconds. */
-static bool may_redirect(const struct fetch_op *op, const struct fetch_part *part)
-{
-        /* The consumer must learn the new epoch, or the leader would reject it too. */
-        if (part->state.error != KAFKA_NOT_LEADER_OR_FOLLOWER)
-                return false;
-        if (op->has_rack && op->m->options.selects_replicas)
-                return true;
-        /* A client without leader epochs may keep its preferred replica for minutes, even after that broker
-         * has failed. */
-        return op->keeps_epoch && part->fetch.current_leader_epoch >= 0 && follows_transfer(op);
-}
-
-/* A client that does not know the preferred replica comes back to this broker. Some have learned its address
- * by then and follow a second redirect. Others request metadata only after an error, so the third attempt
- * gets one. An entry is a hash whose lowest bit marks the second redirect. A collision costs two more. */
-static bool take_redirect(const struct fetch_op *op, const struct fetch_part *part, int32_t epoch)
-{
-        const uint64_t multiplier = UINT64_C(0x9e3779b97f4a7c15), second = 1;
-        uint64_t hash = (op->call.connection + 1) * multiplier, before;
-        _Atomic uint64_t *entry;
-
-        hash = (hash ^ (uintptr_t)part->p) * multiplier;
-        hash = ((hash ^ (uint32_t)epoch) * multiplier) & ~second;
-        entry = &op->m->redirected[(hash >> 32) % ARRAY_SIZE(op->m->redirected)];
-        before = atomic_load(entry);
-        atomic_store(entry, (before & ~second) == hash ? hash | second : hash);
-        return before != (hash | second);
-}
-
 static void name_leader(struct fetch_op *op, const struct fetch_part *part, struct replica_hints *hints,
                         struct fetch_response_partition *out)
 {
-        struct replica_hints only_leader = {.leaders = true};
-        bool redirects = may_redirect(op, part);
-        int32_t leader, epoch;
+        struct moved_partition moved = {
+                .topic = part->topic->name,
+                .reads_from_followers = op->has_rack && op->m->options.selects_replicas,
+                .keeps_epoch = op->keeps_epoch && part->fetch.current_leader_epoch >= 0};
 
-        replica_hint(op->m, part->topic->name, part->index, part->p, part->state.error,
-                     redirects ? &only_leader : hints, &leader, &epoch);
-        if (leader < 0)
+        replica_hint(op->m, moved.topic, part->index, part->p, part->state.error, hints, &moved.leader,
+                     &moved.leader_epoch);
+        if (moved.leader < 0)
                 return;
-        if (redirects && take_redirect(op, part, epoch)) {
-                out->error_code = KAFKA_NONE;
-                out->preferred_read_replica = leader;
-                return;
-        }
+        if (op->call.on_moved && op->replica_id == -1 && moved.leader != op->m->options.broker_id)
+                op->call.on_moved(&moved, out, op->call.userdata);
         /* Older responses cannot carry the leader's address. kafka-python follows the hint anyway, and raises
          * an exception if it does not know that broker. Kafka starts at version 16 too. */
-        if (op->call.version < FETCH_ENDPOINTS_VERSION)
+        if (out->error_code == KAFKA_NONE || op->call.version < FETCH_ENDPOINTS_VERSION)
                 return;
-        out->current_leader.leader_id = leader;
-        out->current_leader.leader_epoch = epoch;
-        /* Both errors are true of an old leader, but some clients follow the hint only with this one. */
-        if (leader != op->m->options.broker_id && follows_transfer(op))
-                out->error_code = KAFKA_NOT_LEADER_OR_FOLLOWER;
+        out->current_leader.leader_id = moved.leader;
+        out->current_leader.leader_epoch = moved.leader_epoch;
 }
 
 static void fill_partition(struct fetch_op *op, const struct fetch_part *part, const struct buf *records,
@@ -387,7 +343,7 @@ static int fill_all(struct fetch_op *op, struct reading *rd, struct fetch_respon
 static int build(struct fetch_op *op, struct replica_response *r)
 {
         struct fetch_response *body = arena_alloc(&r->arena, 1, sizeof(*body));
-        struct replica_hints hints = {.leaders = op->call.version >= FETCH_ENDPOINTS_VERSION,
+        struct replica_hints hints = {.leaders = true,
                                       .endpoints = op->call.version >= FETCH_ENDPOINTS_VERSION};
         struct fetch_response_partition *outs;
         struct reading rd = {.r = r, .allowance.op = op};

@@ -8,8 +8,6 @@
 #include "replica/replica_internal.h"
 #include "wire/fetch.h"
 
-#define FETCH_READ_REPLICA_VERSION 11 /* KIP-392 */
-
 struct fetch_topic {
         struct uuid id;
         struct wire_str name; /* may be null from v13 on */

@@ -327,9 +327,7 @@ static bool keeps_epoch(const struct fetch_op *op)
 
         if (op->replica_id != -1 || !atomic_load(&op->m->controller_transfers))
                 return false;
-        return (op->has_rack && o->selects_replicas) ||
-               (o->forwarding_ms > 0 && op->call.version >= FETCH_READ_REPLICA_VERSION &&
-                op->call.version < FETCH_ENDPOINTS_VERSION);
+        return (op->has_rack && o->selects_replicas) || op->call.keeps_epoch;
 }
 
 static int op_new(struct replica_manager *m, const struct fetch_request *req, const struct replica_call *call,

@@ -74,10 +74,9 @@ struct replica_manager {
         _Atomic int64_t transfer_ms, abandoned;
         _Atomic uint64_t backlog_position; /* backlog.c, as is the next */
         _Atomic int64_t backlog_moved_ms;
-        _Atomic uint64_t redirected[4096]; /* hashes of recent redirects, see take_redirect() */
-        atomic_bool controller_transfers;  /* according to its latest LeaderAndIsr */
-        int32_t controller_epoch;          /* control thread: the highest seen */
-        uint64_t control_requests;         /* control thread: those that were not fenced */
+        atomic_bool controller_transfers; /* according to its latest LeaderAndIsr */
+        int32_t controller_epoch;         /* control thread: the highest seen */
+        uint64_t control_requests;        /* control thread: those that were not fenced */
         struct buf said; /* control thread: lines of the state-change log, not yet handed over */
         int64_t said_ms; /* when its first line came */
 

@@ -47,7 +47,6 @@ struct replica_options { /* names are Kafka's */
         bool unclean_leader_election; /* for topics without a configuration of their own */
         int64_t replica_lag_time_max_ms;
         int64_t confirmation_ms; /* see struct leader */
-        int64_t forwarding_ms;   /* after a transfer, consumers are redirected for so long */
         bool selects_replicas;   /* replica.selector.class is the rack-aware selector */
         int32_t replica_fetch_wait_max_ms, replica_fetch_min_bytes;
         int32_t replica_fetch_max_bytes;          /* a partition */
@@ -196,6 +195,15 @@ DEFINE_FREEP(struct replica_response, replica_response_free)
  * call returned; takes over @r. It must not block. */
 typedef void (*replica_done_fn)(struct replica_response *r, void *userdata);
 
+/* A partition that a consumer has tried to fetch here, and that another broker leads. */
+struct moved_partition {
+        struct wire_str topic;
+        int32_t leader, leader_epoch;
+        bool reads_from_followers; /* the consumer has a rack, and brokers select replicas */
+        bool keeps_epoch;          /* it has sent a leader epoch, and leaders accept an old one from it */
+};
+struct fetch_response_partition;
+
 struct replica_call {
         int16_t version;
         uint64_t trace_id; /* R72: appears in what is logged about this request */
@@ -215,6 +223,10 @@ struct replica_call {
         /* Produce, before on_done: the request and its records are no longer needed. Not called if a
          * partition has another leader, to which the caller may forward it. May be NULL. */
         void (*on_appended)(void *userdata);
+        /* Fetch, before on_done: may replace the error in @out. May be NULL. */
+        void (*on_moved)(const struct moved_partition *p, struct fetch_response_partition *out,
+                         void *userdata);
+        bool keeps_epoch; /* Fetch: accept a consumer's old leader epoch where that is safe */
         uint64_t connection;
         bool may_lend; /* can it send records out of files? */
         const struct txn_guard

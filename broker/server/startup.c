@@ -136,7 +136,6 @@ static int start_replicas(struct server *s)
         o.unclean_leader_election = c->unclean_leader_election;
         if (c->zookeeper_outage_policy == OUTAGE_SERVE)
                 o.confirmation_ms = c->zookeeper_session_timeout_ms * 2 / 3; /* as long as the lease */
-        o.forwarding_ms = c->leader_forwarding_ms;
         o.selects_replicas = selects_replicas(c);
         o.replica_lag_time_max_ms = c->replica_lag_time_max_ms;
         o.replica_fetch_wait_max_ms = (int32_t)c->replica_fetch_wait_max_ms;

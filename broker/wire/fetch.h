@@ -5,7 +5,8 @@
 #include "wire/node_endpoint.h"
 #include "wire/source_report.h"
 
-#define FETCH_ENDPOINTS_VERSION 16 /* KIP-951 */
+#define FETCH_READ_REPLICA_VERSION 11 /* KIP-392 */
+#define FETCH_ENDPOINTS_VERSION    16 /* KIP-951 */
 
 struct fetch_request_replica_state {
         int32_t replica_id;    /* v15+, default -1 */

@@ -8,7 +8,7 @@ import cluster as c
 from harness import ClusterCase
 from kafka_load import current_librdkafka
 
-PARTITIONS = 300  # enough for some to share a bucket in broker/api/strays.c
+PARTITIONS = 300  # enough for some to share a bucket in broker/api/remedy/attempts.c
 
 
 class Trapped:

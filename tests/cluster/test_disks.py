@@ -68,7 +68,7 @@ class FailedDisk(ClusterCase):
     def test_a_broker_does_not_name_itself_the_leader_of_an_offline_replica(self):
         self.place("stale", [[2, 1, 3], [2, 3, 1]])
         self.addCleanup(self.fault.unlink)
-        with Link(self.victim, 60) as link:
+        with Link(self.victim, 60).introduce("librdkafka") as link:
             def leaders():
                 return [p["leader"] for p in link.metadata(["stale"])["topics"][0]["partitions"]]
 

@@ -23,9 +23,7 @@ class Case(ClusterCase):
             c.wait_for("a write succeeds", lambda: link.produce("shared", k.batch(), partition=1)["error"] == 0)
 
     def link(self):
-        link = self.enterContext(GroupLink(self.survivor, "g"))
-        link.ask(18, 3, k.string("librdkafka", True) + k.string("2.10.0", True) + k.TAGS)
-        return link
+        return self.enterContext(GroupLink(self.survivor, "g")).introduce("librdkafka", "2.10.0")
 
     def crash(self, broker):
         logged = len(self.survivor.log)

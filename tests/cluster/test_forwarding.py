@@ -13,6 +13,7 @@ from kafka_link import Link
 
 NOT_LEADER, FENCED_EPOCH = 6, 74
 OFFSET_FOR_LEADER_EPOCH = 23
+OTHER_LIBRARIES = ("apache-kafka-java", "librdkafka", "")
 
 
 class Case(DrainCase):
@@ -23,7 +24,7 @@ class Case(DrainCase):
         self.topic = self.id().rpartition(".")[2]
         self.place(self.topic, [[1, 2]], min_isr=1)
         self.cluster.wait_in_sync()
-        self.link = self.enterContext(Link(self.cluster[1], 60))
+        self.link = self.enterContext(Link(self.cluster[1], 60)).introduce("sarama")
 
     def hand_over(self, broker=1):
         self.drain(broker)
@@ -34,7 +35,7 @@ class Case(DrainCase):
         return self.link.produce(self.topic, batch or k.batch(), **more)
 
     def listed(self, topics, broker=1):
-        with Link(self.cluster[3], 60) as link:
+        with Link(self.cluster[3], 60).introduce("sarama") as link:
             return broker in link.metadata(topics)["brokers"]
 
     def send_without_acks(self, value):
@@ -57,6 +58,33 @@ class Forwarding(Case):
         # These can follow the leader hint, or depend on seeing every error.
         self.assertEqual(self.produce(version=10)["error"], NOT_LEADER)
         self.assertEqual(self.produce(k.batch(producer=(7, 0, 0)))["error"], NOT_LEADER)
+
+    def test_no_batch_overtakes_a_rejected_one(self):
+        self.hand_over()
+        self.assertEqual(self.produce(k.batch([b"first"]))["error"], NOT_LEADER)
+        time.sleep(0.1)  # long enough for a retry
+        self.assertEqual(self.produce(k.batch([b"second"]))["error"], NOT_LEADER)
+        self.assertEqual(self.produce(k.batch([b"first"], timestamp=2000))["base_offset"], 0)
+        self.assertEqual(self.produce(k.batch([b"second"]))["base_offset"], 1)
+        self.assertEqual(self.produce(k.batch([b"third"]))["base_offset"], 2)
+        with Link(self.cluster[1], 60) as neighbour:  # the same host and client ID
+            self.assertEqual(neighbour.produce(self.topic, k.batch([b"its own"]))["error"], NOT_LEADER)
+
+    def test_other_consumers_are_neither_redirected_nor_served_with_an_old_epoch(self):
+        self.hand_over()
+        for software in OTHER_LIBRARIES:
+            for broker in (1, 2):
+                with Link(self.cluster[broker], 60).introduce(software) as link:
+                    answer = link.fetch(self.topic, 0, version=12, epoch=0)
+                self.assertIn(answer["error"], (NOT_LEADER, FENCED_EPOCH), software)
+                self.assertEqual(answer["preferred"], -1)
+
+    def test_each_of_many_partitions_is_redirected_twice(self):
+        self.place("many", [[1, 2]] * 300, min_isr=1)
+        self.hand_over()
+        body = k.fetch_body(11, [("many", [(p, 0, 1000, 0) for p in range(300)])])
+        responses = [k.fetch_answer(11, self.link.ask(1, 11, body))[1] for _ in range(4)]
+        self.assertEqual([sum(p["preferred"] == 2 for _, _, p in parts) for parts in responses], [300, 300, 0, 0])
 
     def test_records_without_acks_arrive_in_order_although_the_connection_ends(self):
         values = [b"<%d>" % n for n in range(300)]
@@ -82,7 +110,7 @@ class Forwarding(Case):
         with GroupLink(serving_coordinator(self.cluster, "g"), "g") as link:
             self.assertEqual(link.committed(self.topic), (0, 5))
 
-    def test_a_consumer_with_leader_epochs_is_redirected_without_an_error(self):
+    def test_sarama_with_leader_epochs_is_redirected_without_an_error(self):
         self.hand_over()
         for _ in range(2):
             answer = self.link.fetch(self.topic, 0, version=12, epoch=0)
@@ -104,7 +132,7 @@ class UncleanElection(Case):
 
     def test_a_redirected_consumer_keeps_its_epoch_until_an_unclean_election(self):
         def error_at(broker, version=12):
-            with Link(self.cluster[broker], 60) as link:
+            with Link(self.cluster[broker], 60).introduce("sarama") as link:
                 return link.fetch(self.topic, 0, version=version, epoch=0)["error"]
 
         self.hand_over()
@@ -128,13 +156,15 @@ class Leaving(Case):
         c.wait_for("it is omitted", lambda: not self.listed([self.topic], broker))
         for topics in (None, [], [""]):
             self.assertTrue(self.listed(topics, broker), topics)
-        with Link(self.cluster[3], 60) as consumer:
+        with Link(self.cluster[3], 60).introduce("sarama") as consumer:
             consumer.ask(OFFSET_FOR_LEADER_EPOCH, 2, k.array([]))
             self.assertNotIn(broker, consumer.metadata([])["brokers"])
-        with Link(self.cluster[3], 60) as producer:
-            for version, takes_hints in ((9, False), (10, True)):
-                producer.produce(self.topic, k.batch(), version)
-                self.assertEqual(broker in producer.metadata([self.topic])["brokers"], takes_hints)
+        for software in ("kgo", *OTHER_LIBRARIES):
+            with Link(self.cluster[3], 60).introduce(software) as link:
+                self.assertEqual(broker in link.metadata([self.topic])["brokers"], software != "kgo", software)
+        with Link(self.cluster[3], 60) as kafkajs:
+            kafkajs.ask(18, 2, b"")
+            self.assertNotIn(broker, kafkajs.metadata([self.topic], version=6)["brokers"])
         self.doCleanups()
         c.wait_for("it is listed again", lambda: self.listed([self.topic], broker))
 
@@ -142,7 +172,7 @@ class Leaving(Case):
         controller = self.cluster.controller().id
         self.hand_over(controller)
         c.wait_for("it is omitted", lambda: not self.listed([self.topic], controller))
-        with Link(self.cluster[3], 60) as link:
+        with Link(self.cluster[3], 60).introduce("sarama") as link:
             for_clients, for_tools = link.metadata([self.topic]), link.metadata([])
         self.assertIn(for_clients["controller"], for_clients["brokers"])
         self.assertEqual(for_tools["controller"], controller)
@@ -155,7 +185,7 @@ class UnfinishedDrain(Case):
 
     def test_a_consumers_metadata_waits_briefly_for_the_end_of_the_drain(self):
         self.place("unmovable", [[1]], min_isr=1)
-        with Link(self.cluster[3], 60) as link:
+        with Link(self.cluster[3], 60).introduce("sarama") as link:
             start = time.monotonic()
             self.drain(1)
             c.wait_for("a response names the new leader",

@@ -1,7 +1,7 @@
 /* Any bytes as the library's name and version in ApiVersions, with a space between them. */
 #include "fuzz.h"
 
-#include "api/client_library_core.h"
+#include "api/remedy/client_library_core.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -12,6 +12,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 name.len = (int32_t)(space - text);
                 version = (struct wire_str){space + 1, (int32_t)size - name.len - 1};
         }
-        FUZZ_CHECK(!client_is_recent_rdkafka(name, version) || version.len > 0);
+        FUZZ_CHECK(client_library_named(name, version) != CLIENT_RDKAFKA_2_10 || version.len > 0);
         return 0;
 }

@@ -70,7 +70,7 @@ COVERAGE = {
         cluster("paused_zookeeper unknown_settings"),
     "broker/*deletion_orders* broker/server/missed_deletions*": cluster("missed_deletion"),
     "broker/server/vanished_topics* broker/replica/erased_replicas*": cluster("erased_topics"),
-    "broker/api/forward* broker/api/relay* broker/api/metadata.c broker/replica/*fetch* broker/replica/read_replica*":
+    "broker/api/remedy/* broker/api/metadata.c broker/replica/*fetch* broker/replica/read_replica*":
         cluster("forwarding follower_reads"),
     "broker/group/*": ["sim", "clients-debian", *unit("group/* fuzz/group"), *cluster("groups groups_cli")],
     "broker/server/zk_offsets* broker/replica/replica_offsets.c": jobs("kafka-all", "differential"),
@@ -109,6 +109,7 @@ COVERAGE = {
         unit("cli/protect sidecar/doctor sidecar/host fuzz/protect") + cluster("doctor") + jobs("packages", "protect"),
     "sidecar/cli/protect/* sidecar/doctor/* sidecar/host/* sidecar/generator/*":
         ["comparison", *jobs("systemd", "protect shared_host")],
+    "tests/applications/*": ["applications"],
     "tests/kafka/comparison/*": ["comparison"],
     "sidecar/cli/dev/*": cluster("dev"),
     "sidecar/cli/recover/* broker/backup/*":

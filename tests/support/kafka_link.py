@@ -31,6 +31,11 @@ class Link:
         assert got == sent, f"answer {got} to request {sent}"
         return reader
 
+    def introduce(self, software, version="1.0"):
+        """Names the client library, as ApiVersions does."""
+        self.ask(18, 3, k.string(software, True) + k.string(version, True) + k.TAGS)
+        return self
+
     def produce(self, topic, records, version=9, acks=-1, partition=0, **more):
         body = k.produce_body(version, [(topic, [(partition, records)])], acks=acks, **more)
         answers, _ = k.produce_answer(version, self.ask(0, version, body))

@@ -4,11 +4,11 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "api/client_library_core.h"
+#include "api/remedy/client_library_core.h"
 
 static bool is_recent(const char *software, const char *version)
 {
-        return client_is_recent_rdkafka(wire_str(software), wire_str(version));
+        return client_library_named(wire_str(software), wire_str(version)) == CLIENT_RDKAFKA_2_10;
 }
 
 static void its_bindings_count_and_other_libraries_do_not(void **state)
@@ -33,11 +33,29 @@ static void librdkafka_counts_from_version_2_10(void **state)
                 assert_false(is_recent("librdkafka", others[i]));
 }
 
+static void a_client_without_a_name_is_known_only_by_its_defaults(void **state)
+{
+        static const struct {
+                struct client_traits traits;
+                enum client_library library;
+        } rows[] = {
+                {{"sarama", 0, 5}, CLIENT_SARAMA},  {{"rdkafka", 0, 2}, CLIENT_RDKAFKA},
+                {{"orders", 2, 6}, CLIENT_KAFKAJS}, {{"orders", 2, 8}, CLIENT_UNNAMED},
+                {{"orders", 0, 6}, CLIENT_UNNAMED}, {{"sarama-test", 0, 0}, CLIENT_UNNAMED},
+        };
+
+        (void)state;
+        assert_int_equal(client_library_named(WIRE_NULL_STR, WIRE_NULL_STR), CLIENT_UNNAMED);
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+                assert_int_equal(client_library_inferred(&rows[i].traits), rows[i].library);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(its_bindings_count_and_other_libraries_do_not),
                 cmocka_unit_test(librdkafka_counts_from_version_2_10),
+                cmocka_unit_test(a_client_without_a_name_is_known_only_by_its_defaults),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

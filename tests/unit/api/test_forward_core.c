@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "api/forward_core.h"
+#include "api/remedy/forward_core.h"
 
 #define TRANSFER_MS 100000
 

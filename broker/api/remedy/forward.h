@@ -18,11 +18,7 @@ bool forward_group_call(struct api_request *r, struct group_call *c); /* respond
  * the forwarding ends, so no quota may pause it. */
 bool forward_empties_connection(const struct api_request *r);
 
-/* Sends an admin request on to the controller, at any time, and responds with whatever that says. false: this
- * broker is the controller or knows of none, or the request was forwarded to it. */
-bool forward_to_controller(struct api_request *r);
-/* A request is forwarded only once, or two brokers that take each other for the controller would never stop.
- */
-bool forward_came_from_broker(const struct api_request *r);
+/* Whether this broker has transferred a leader within leader.forwarding.ms. */
+bool forward_is_open(struct api *a);
 
 void forward_metrics_register(void);

@@ -1,4 +1,4 @@
-#include "api/forward_core.h"
+#include "api/remedy/forward_core.h"
 
 #include "base/util.h"
 

@@ -1,7 +1,7 @@
 /* Holds requests back for a moment while a drain or a failover is moving leaders.
  *
  * A consumer requests metadata once, as soon as the first of its partitions has moved. Only the response
- * after the drain omits the broker, and so makes the consumer close its connections to it (metadata.c). No
+ * after the drain omits the broker, and so makes the consumer close its connections to it (lookups.c). No
  * request waits beyond DRAIN_WAIT_MS after the start of the drain, so a long drain delays nothing after that.
  * For a failover, see replica/failover_core.h.
  */

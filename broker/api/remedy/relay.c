@@ -1,4 +1,4 @@
-#include "api/relay.h"
+#include "api/remedy/relay.h"
 
 #include <errno.h>
 #include <string.h>

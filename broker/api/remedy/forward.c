@@ -1,12 +1,13 @@
-#include "api/forward.h"
+#include "api/remedy/forward.h"
 
 #include <stdio.h>
 
-#include "api/forward_core.h"
-#include "api/relay.h"
+#include "api/remedy/forward_core.h"
+#include "api/remedy/relay.h"
 #include "api/session.h"
 #include "base/clock.h"
-#include "controller/controller.h"
+#include "wire/crc32c.h"
+#include "api/remedy/remedy.h"
 #include "group/call.h"
 #include "replica/replica_manager.h"
 #include "wire/heartbeat.h"
@@ -58,24 +59,29 @@ static void note(_Atomic int64_t *at_ms, const struct api_request *r)
                 atomic_store_explicit(at_ms, now_ms, memory_order_relaxed);
 }
 
+bool forward_is_open(struct api *a)
+{
+        const struct client_activity activity = activity_of(a);
+
+        return forward_window_is_open(&activity, clock_mono_ms());
+}
+
 /* Outside the window, a broker that is not the leader rejects writes as Kafka's does. */
 static bool may_forward(const struct api_request *r)
 {
-        const struct client_activity activity = activity_of(r->api);
-
-        return strcmp(r->client, RELAY_CLIENT_ID) != 0 && forward_window_is_open(&activity, clock_mono_ms());
+        return strcmp(r->client, RELAY_CLIENT_ID) != 0 && forward_is_open(r->api);
 }
 
 /* A client is its host and its ID here, because it may retry on another connection. */
-static bool insists(struct api_request *r, struct wire_str name, int32_t partition)
+static bool insists(struct api_request *r, struct attempt_key key)
 {
         const char *port = strrchr(r->net->peer, ':');
         char who[128];
 
         (void)snprintf(who, sizeof(who), "%.*s %s", port ? (int)(port - r->net->peer) : 0, r->net->peer,
                        r->client);
-        note(&r->api->stray_ms, r);
-        return forward_is_due(strays_refused(&r->api->insisting, who, name, partition, clock_mono_ms()));
+        key.client = who;
+        return forward_is_due(attempts_add(&r->api->attempts, &key, clock_mono_ms()).span_ms);
 }
 
 /* --- Produce --- */
@@ -167,18 +173,37 @@ static void on_batch_end(struct relay_call *c)
         f->done(f->request, f->response);
 }
 
+/* Forwarding begins with a batch that was rejected, because a new one would overtake that. The connection's
+ * later batches follow it. */
+static bool is_in_order(struct api_request *r, struct wire_str topic, int32_t partition,
+                        const struct record_batch *b)
+{
+        const struct attempt_key begun = {ATTEMPT_FORWARDED, r->net->peer, topic, partition, 0};
+        /* Without the header, to which kafka-go gives new timestamps in a retry. */
+        uint32_t records =
+                crc32c(0, b->data + RECORD_BATCH_HEADER_BYTES, b->size - RECORD_BATCH_HEADER_BYTES);
+        int64_t now_ms = clock_mono_ms();
+
+        if (!attempts_take(&r->api->attempts, &begun, 0, now_ms) &&
+            !insists(r, (struct attempt_key){ATTEMPT_BATCH, NULL, topic, partition, records}))
+                return false;
+        (void)attempts_add(&r->api->attempts, &begun, now_ms); /* without room, each batch is rejected once */
+        return true;
+}
+
 static bool wants_batch(struct api_request *r, struct wire_str topic,
                         const struct produce_request_partition *p)
 {
         struct record_batch b;
 
-        if (r->silent) {
-                note(&r->api->stray_ms, r);
-                return true; /* its producer would never learn that the batch was dropped */
-        }
         /* An idempotent producer must see every error, or its next batch could overtake this one. */
-        return record_batch_parse(p->records.data, (size_t)p->records.len, &b) == 0 && b.producer_id < 0 &&
-               insists(r, topic, p->index);
+        if (!r->silent &&
+            (record_batch_parse(p->records.data, (size_t)p->records.len, &b) < 0 || b.producer_id >= 0))
+                return false;
+        note(&r->api->stray_ms, r);
+        if (r->silent)
+                return remedy_applies(r, REMEDY_FORWARD_UNACKNOWLEDGED);
+        return remedy_applies(r, REMEDY_FORWARD_BATCH) && is_in_order(r, topic, p->index, &b);
 }
 
 static void add_batch(struct forwarded_produce *f, struct wire_str topic, struct produce_request_partition *p,
@@ -301,7 +326,10 @@ static bool forward_commit(struct api_request *r, struct offset_commit_response 
         int32_t n;
 
         if (r->header.api_version > RELAY_COMMIT_MAX_VERSION || common_error(res) != KAFKA_NOT_COORDINATOR ||
-            !may_forward(r) || !insists(r, req->group_id, -1))
+            !may_forward(r) || !remedy_applies(r, REMEDY_FORWARD_COMMIT))
+                return false;
+        note(&r->api->stray_ms, r);
+        if (!insists(r, (struct attempt_key){.kind = ATTEMPT_COMMIT, .name = req->group_id}))
                 return false;
         n = api_internal_partitions(r, INTERNAL_OFFSETS);
         f = n > 0 ? arena_alloc(&r->arena, 1, sizeof(*f)) : NULL;
@@ -326,34 +354,4 @@ bool forward_group_call(struct api_request *r, struct group_call *c)
             ((const struct heartbeat_response *)c->response)->error_code != KAFKA_NOT_COORDINATOR)
                 note(&r->api->heartbeat_ms, r);
         return c->key == KEY_OFFSET_COMMIT && forward_commit(r, c->response);
-}
-
-bool forward_came_from_broker(const struct api_request *r)
-{
-        return wire_str_equal(r->header.client_id, API_FORWARD_CLIENT_ID);
-}
-
-static bool is_never_refused(const void *response)
-{
-        (void)response;
-        return false;
-}
-
-/* Without a response the outcome is unknown, and the connection closes as the controller's own would have. */
-static void on_controller_response(const void *response, void *userdata)
-{
-        api_reply(userdata, response);
-}
-
-bool forward_to_controller(struct api_request *r)
-{
-        const struct api_env *e = &r->api->env;
-        struct controller_location where;
-
-        if (forward_came_from_broker(r) || controller_locate(e->controller, &where) < 0 ||
-            where.id == e->broker_id)
-                return false;
-        e->ask_controller(r->header.api_key, r->header.api_version, r->body, is_never_refused,
-                          on_controller_response, r, e->userdata);
-        return true;
 }

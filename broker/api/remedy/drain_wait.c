@@ -1,4 +1,4 @@
-#include "api/drain_wait.h"
+#include "api/remedy/drain_wait.h"
 
 #include "base/clock.h"
 #include "replica/metadata_failover.h"

@@ -1,0 +1,28 @@
+/* Which client gets which remedy. Pure.
+ *
+ * A remedy is a response that differs from Apache Kafka's, because some client recovers badly from that. It
+ * goes to every client only if none can observe it, or if it is harmless however late a client applies it.
+ * docs/internals/decisions/0024 has the rule for keeping one, and what each gains. */
+#pragma once
+
+#include "api/remedy/client_library_core.h"
+
+enum remedy {
+        REMEDY_REDIRECT,
+        REMEDY_OLD_EPOCH,
+        REMEDY_RACK_REDIRECT,
+        REMEDY_HINT_ERROR,
+        REMEDY_OMIT_DRAINED,
+        REMEDY_HOLD_IN_DRAIN,
+        REMEDY_HOLD_IN_FAILOVER,
+        REMEDY_LIST_CRASHED,
+        REMEDY_FREE_STRAY,
+        REMEDY_DISOWN_OFFLINE,
+        REMEDY_FORWARD_UNACKNOWLEDGED,
+        REMEDY_FORWARD_BATCH,
+        REMEDY_FORWARD_COMMIT,
+        REMEDY_END_LONG_POLL,
+        N_REMEDIES,
+};
+
+bool remedy_is_for(enum remedy remedy, enum client_library library);
