@@ -76,6 +76,20 @@ class BrokenLinks(LinkCase):
             self.assertEqual(self.drain(self.controller.id)[0], 429)
 
 
+class BeforeTheIsrShrinks(LinkCase):
+    config = {**LinkCase.config, "replica.lag.time.max.ms": 600000}
+
+    def test_a_drain_holds_up_no_writes_for_a_cut_off_successor_and_sigterm_counts_them(self):
+        self.create([self.leader, self.third], min_isr=1)
+        with network.blocking([(self.third, self.leader)]):
+            c.wait_for("the link is reported", lambda: self.third.metric("stepdown_unreachable_brokers"))
+            self.write(self.leader, acks=1)
+            self.drain(self.leader.id)
+            self.write(self.leader, acks=1)
+            self.leader.stop()
+            self.assertRegex(self.controller.log, r'leader-transfer-forced.*"records_at_risk":"[1-9]')
+
+
 class FiveBrokers(LinkCase):
     brokers = 5
 

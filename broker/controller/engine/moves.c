@@ -75,6 +75,13 @@ static bool is_unverified(struct ctx_partition *p, int32_t broker_id)
         return slot && slot->unverified;
 }
 
+static bool cannot_reach_leader(struct ctx_partition *p, int32_t broker_id)
+{
+        const struct ctx_slot *slot = ctx_slot(p, broker_id);
+
+        return slot && health_peers_contain(&slot->broker->unreachable, p->leader);
+}
+
 static void report_unverified(struct controller *c, const struct ctx_partition *p)
 {
         int64_t suppressed;
@@ -100,7 +107,7 @@ enum move_action moves_admit(struct controller *c, struct ctx_partition *p, cons
         struct ctx_broker *leader = ctx_broker(&c->ctx, p->leader);
         struct move_facts f = {
                 .successor = to->leader, .leader_epoch = p->leader_epoch, .now_ms = loop_now_ms(c->loop)};
-        bool was_verifying = p->move.state == MOVE_VERIFYING;
+        bool was_held = p->move.state == MOVE_HELD;
         enum move_action action;
 
         if (!leader || !is_planned(leader, to->kind)) {
@@ -116,6 +123,8 @@ enum move_action moves_admit(struct controller *c, struct ctx_partition *p, cons
         f.supported = sender_may_transfer(leader->sender);
         f.sick = to->kind == ELECTION_SICK;
         f.unverified = is_unverified(p, to->leader) && !is_unverified(p, p->leader);
+        /* A paused leader is unreachable too, and should find the announcement when it resumes. */
+        f.cut_off = leader->voice != VOICE_SILENT && cannot_reach_leader(p, to->leader);
         if (leader->drain)
                 c->events->drain_limits(c, leader, &f);
         count(c, &p->move, -1);
@@ -123,7 +132,7 @@ enum move_action moves_admit(struct controller *c, struct ctx_partition *p, cons
         count(c, &p->move, +1);
         if (action == MOVE_FORCE && leader->drain && f.supported)
                 action = force_once_counted(c, p);
-        if (p->move.state == MOVE_VERIFYING && !was_verifying)
+        if (p->move.state == MOVE_HELD && !was_held && f.unverified)
                 report_unverified(c, p);
         if (action == MOVE_POLL)
                 tell_leader(c, p);

@@ -1,7 +1,6 @@
 /* Verdicts of a drain; see the header. Pure. */
 #include "controller/model/drain_core.h"
 
-#include "controller/model/links_core.h"
 #include "controller/model/stop_check_core.h"
 
 #define SHORT_PHASE_PARTITIONS 500
@@ -81,10 +80,9 @@ static void judge_led(const struct drain_partition *p, struct drain_verdict *ret
                 ret->reason = silent->voice == VOICE_ASKED ? DRAIN_REASON_QUEUED : DRAIN_REASON_SILENT;
                 ret->stuck = !p->busy && silent->voice == VOICE_SILENT;
         } else if (!movable) {
-                ret->reason = p->reassigning                      ? DRAIN_REASON_REASSIGNMENT
-                              : p->state.n_isr <= 1               ? DRAIN_REASON_NO_OTHER_IN_SYNC
-                              : links_prevent_transfer(&p->state) ? DRAIN_REASON_SUCCESSOR_LAGS
-                                                                  : DRAIN_REASON_ONLY_SHUTTING_DOWN;
+                ret->reason = p->reassigning        ? DRAIN_REASON_REASSIGNMENT
+                              : p->state.n_isr <= 1 ? DRAIN_REASON_NO_OTHER_IN_SYNC
+                                                    : DRAIN_REASON_ONLY_SHUTTING_DOWN;
                 ret->stuck = !p->busy;
         } else if (p->write_failed) {
                 ret->reason = DRAIN_REASON_ZK_WRITE_FAILED;

@@ -323,7 +323,7 @@ static const struct election_replica *handover_candidate(const struct election_i
                 const struct election_replica *r = &in->replicas[i];
 
                 if (!is_candidate(in, r, USE_TAKES_OVER, IS_SICK | IS_UNHEARD) || r->id == in->leader ||
-                    r->sick != sick || link_prevents_transfer(find(in, in->leader), r))
+                    r->sick != sick)
                         continue;
                 if (r->voice != VOICE_HEARD) {
                         if (!silent || r->voice < silent->voice)

@@ -10,9 +10,3 @@ bool link_is_broken(const struct election_replica *a, const struct election_repl
 
 /* How many live members of the ISR could not fetch from @successor. */
 int links_lost_under(const struct election_input *in, const struct election_replica *successor);
-
-/* Whether a transfer from @leader to @r would only make producers wait, because @r cannot catch up. */
-bool link_prevents_transfer(const struct election_replica *leader, const struct election_replica *r);
-
-/* Whether that holds for a member of the ISR. */
-bool links_prevent_transfer(const struct election_input *in);

@@ -18,7 +18,7 @@
 
 bool move_is_announced(const struct move *m)
 {
-        return m->state != MOVE_NONE && m->state != MOVE_VERIFYING;
+        return m->state != MOVE_NONE && m->state != MOVE_HELD;
 }
 
 static bool awaits_verification(const struct move *m, const struct move_facts *f)
@@ -36,12 +36,24 @@ static bool awaits_verification(const struct move *m, const struct move_facts *f
         return waited_ms < (f->deadline_ms > 0 ? f->deadline_ms - DEADLINE_MARGIN_MS - f->now_ms : VERIFY_MS);
 }
 
-static enum move_action wait_for_verification(struct move *m, const struct move_facts *f)
+static bool is_near_deadline(const struct move_facts *f)
+{
+        return f->deadline_ms > 0 && f->now_ms >= f->deadline_ms - DEADLINE_MARGIN_MS;
+}
+
+/* An announcement would hold up the writes with acks=1 for a successor that cannot fetch them. That helps
+ * only if the leader must go anyway, because those writes would then be lost. */
+static bool awaits_link(const struct move_facts *f)
+{
+        return f->cut_off && !f->sick && !f->signalled && !is_near_deadline(f);
+}
+
+static enum move_action hold(struct move *m, const struct move_facts *f)
 {
         /* A leader that still expects an earlier successor may be rejecting writes. */
         bool withdraws = move_is_announced(m);
 
-        *m = (struct move){.state = MOVE_VERIFYING,
+        *m = (struct move){.state = MOVE_HELD,
                            .successor = f->successor,
                            .since_ms = m->state == MOVE_NONE ? f->now_ms : m->since_ms,
                            .due_ms = f->now_ms + POLL_MAX_MS,
@@ -62,8 +74,7 @@ static bool must_force(const struct move *m, const struct move_facts *f)
         if (f->sick && f->now_ms - m->since_ms >= PATIENCE_MS)
                 return true;
         /* Even a late drain gives a healthy successor its chance, which takes milliseconds. */
-        return f->deadline_ms > 0 && f->now_ms >= f->deadline_ms - DEADLINE_MARGIN_MS &&
-               f->now_ms - m->since_ms >= SLOW_MS;
+        return is_near_deadline(f) && f->now_ms - m->since_ms >= SLOW_MS;
 }
 
 enum move_action move_decide(struct move *m, const struct move_facts *f)
@@ -73,8 +84,8 @@ enum move_action move_decide(struct move *m, const struct move_facts *f)
                 !move_is_announced(m) || m->successor != f->successor || m->leader_epoch != f->leader_epoch;
         bool poll = announce || (m->state == MOVE_LAGGING && f->now_ms >= m->due_ms);
 
-        if (awaits_verification(m, f))
-                return wait_for_verification(m, f);
+        if (awaits_verification(m, f) || awaits_link(f))
+                return hold(m, f);
         /* Such a leader never reports, so no wait would protect its last records or count them. */
         if (!f->supported) {
                 *m = (struct move){.missing = MOVE_UNKNOWN};

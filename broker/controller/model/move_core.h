@@ -6,7 +6,8 @@
  *   MOVE_NONE --> MOVE_POLLING <--> MOVE_LAGGING
  *                      '----------> MOVE_READY          any --> MOVE_NONE: written, or no longer wanted
  *
- * If the successor is unverified since a crash, the move first spends a bounded time in MOVE_VERIFYING.
+ * If the successor is unverified since a crash, the move first spends a bounded time in MOVE_HELD.
+ * It also waits there while the successor cannot reach the leader, until it would be forced.
  *
  * Time alone never replaces a leader. A deadline shortens only the wait for the successor, after the leader
  * has reported. A leader that stays silent keeps the partition until it loses its session or steps down.
@@ -19,14 +20,13 @@
 
 #define MOVE_UNKNOWN ((int64_t)-1)
 
-enum move_state { MOVE_NONE, MOVE_VERIFYING, MOVE_POLLING, MOVE_LAGGING, MOVE_READY };
+enum move_state { MOVE_NONE, MOVE_HELD, MOVE_POLLING, MOVE_LAGGING, MOVE_READY };
 
 struct move {
         enum move_state state;
         int32_t successor;
         int32_t leader_epoch; /* in which it was announced */
-        int64_t since_ms; /* of the first announcement to this leader, for any successor; or of MOVE_VERIFYING
-                           */
+        int64_t since_ms; /* of the first announcement to this leader, for any successor; or of MOVE_HELD */
         int64_t due_ms;   /* when to call move_decide() again */
         int64_t missing;  /* records that the successor lacked at the last report, or MOVE_UNKNOWN */
         bool counted;     /* its drain reports it as forced already */
@@ -39,6 +39,7 @@ struct move_facts {
         bool signalled;      /* the leader has received SIGTERM */
         bool sick;           /* the leader is replaced because its log is damaged or its disk is full */
         bool unverified;     /* the successor is, since a crash, and the leader is not */
+        bool cut_off;        /* the successor reports that it cannot reach the leader */
         int64_t now_ms;
 };
 

@@ -198,6 +198,28 @@ static void a_wait_for_verification_releases_the_leader_from_its_promise(void **
         assert_true(move_is_announced(&m));
 }
 
+static void a_cut_off_successor_holds_up_writes_only_if_the_leader_must_go(void **state)
+{
+        const struct move_facts urgent[] = {
+                {.signalled = true}, {.sick = true}, {.deadline_ms = START_MS + 3000}};
+
+        (void)state;
+        for (size_t i = 0; i < sizeof(urgent) / sizeof(urgent[0]); i++) {
+                struct move m = reported(false, 7);
+                struct move_facts f = facts_at(1);
+
+                f.cut_off = true;
+                assert_int_equal(move_decide(&m, &f), MOVE_POLL);
+                assert_int_equal(move_decide(&m, &f), MOVE_WAIT);
+                assert_false(move_is_announced(&m));
+                f.signalled = urgent[i].signalled;
+                f.sick = urgent[i].sick;
+                f.deadline_ms = urgent[i].deadline_ms;
+                assert_int_equal(move_decide(&m, &f), MOVE_POLL);
+                assert_true(move_is_announced(&m));
+        }
+}
+
 static void a_leaders_failure_forces_a_move_that_is_not_ready(void **state)
 {
         struct move none = {0}, ready = reported(true, 0), lagging = reported(false, 7);
@@ -225,6 +247,7 @@ int main(void)
                 cmocka_unit_test(after_sigterm_a_move_waits_four_seconds_for_all_successors_together),
                 cmocka_unit_test(nothing_forces_a_move_that_the_leader_has_not_confirmed),
                 cmocka_unit_test(a_leader_that_has_stepped_down_leaves_the_risk_unknown),
+                cmocka_unit_test(a_cut_off_successor_holds_up_writes_only_if_the_leader_must_go),
                 cmocka_unit_test(a_leaders_failure_forces_a_move_that_is_not_ready),
                 cmocka_unit_test(a_sick_leader_waits_four_seconds_for_its_successor),
                 cmocka_unit_test(the_wait_for_an_unverified_successor_is_bounded),

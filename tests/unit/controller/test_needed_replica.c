@@ -241,7 +241,6 @@ static void a_move_avoids_broken_links(void **state)
                 {CRASH, {[2] = {2, {1, 2}}}, 2}, /* only broker 2 has all records */
                 {DRAIN, {{0}}, 2},
                 {DRAIN, {[2] = {1, {2}}}, 3},
-                {DRAIN, {[1] = {1, {1}}, {1, {1}}}, 1},
                 {DEMOTION, {{0}}, 2},
                 {DEMOTION, {{1, {2}}}, 3},
                 {DEMOTION, {[2] = {1, {2}}}, 3},
