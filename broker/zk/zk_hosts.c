@@ -169,7 +169,7 @@ int zk_hosts_resolve(const struct zk_hosts *h, char **ret)
         }
         /* The library advances by two addresses after each failure (ZOOKEEPER-2466). In an even list it would
          * try only half of them, and never reach the one at which it pauses. */
-        r = distinct % 2 == 0 ? buf_printf(&out, ",%s", found[0]) : 0;
+        r = distinct % 2 == 0 ? buf_printf(&out, "," ZK_HOSTS_FILLER) : 0;
         if (r < 0)
                 return r;
         *ret = strndup((const char *)out.data, out.len);

@@ -5,6 +5,10 @@
 #include "base/loop.h"
 #include "base/util.h"
 
+/* The kernel rejects TCP to a multicast address immediately, and sends nothing. A second attempt at a real
+ * server that is silent would outlast the session. */
+#define ZK_HOSTS_FILLER "224.0.0.0:1"
+
 struct zk_hosts;
 struct zk_resolution;
 
@@ -16,7 +20,7 @@ DEFINE_FREEP(struct zk_hosts, zk_hosts_free)
 bool zk_hosts_numeric(const struct zk_hosts *h); /* all are IP literals: resolving does not block */
 
 /* Resolve now, in this thread: "ip:port,ip:port" in a stable order, as the library reads it ("::1:2181").
- * Only the first address can occur twice, which makes their number odd. One name resolved is enough.
+ * ZK_HOSTS_FILLER follows an even number of addresses. One name resolved is enough.
  * -EHOSTUNREACH when none is, -ENOMEM. */
 int zk_hosts_resolve(const struct zk_hosts *h, char **ret) must_check;
 

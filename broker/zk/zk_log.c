@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "zk/zk_hosts.h"
 #include "zk/zk_internal.h"
 
 #define RING_LINES 32
@@ -24,6 +25,8 @@ void zk_log_line(const char *line)
 {
         size_t len = strlen(line);
 
+        if (strstr(line, ZK_HOSTS_FILLER))
+                return;
         (void)pthread_mutex_lock(&ring_lock);
         if (ring_count == RING_LINES) {
                 ring_dropped++;

@@ -26,7 +26,7 @@ static void resolves_to(const char *connect, const char *expected, const char *e
 static void addresses_come_sorted_and_in_an_odd_number(void **state)
 {
         (void)state;
-        resolves_to("127.0.0.2:5,127.0.0.1,127.0.0.2:5/kafka/", "127.0.0.1:2181,127.0.0.2:5,127.0.0.1:2181",
+        resolves_to("127.0.0.2:5,127.0.0.1,127.0.0.2:5/kafka/", "127.0.0.1:2181,127.0.0.2:5," ZK_HOSTS_FILLER,
                     "/kafka");
         resolves_to("127.0.0.2:5,127.0.0.2:5", "127.0.0.2:5", "");
 }
@@ -36,7 +36,7 @@ static void ipv6_addresses_are_written_as_the_library_reads_them(void **state)
         zhandle_t *zh;
 
         (void)state;
-        resolves_to("[::1]:2181,127.0.0.1:2182/a", "127.0.0.1:2182,::1:2181,127.0.0.1:2182", "/a");
+        resolves_to("[::1]:2181,127.0.0.1:2182/a", "127.0.0.1:2182,::1:2181," ZK_HOSTS_FILLER, "/a");
         zoo_set_debug_level(ZOO_LOG_LEVEL_ERROR);
         zh = zookeeper_init("::1:2181", NULL, 1000, NULL, NULL, 0);
         assert_non_null(zh);
