@@ -80,11 +80,35 @@ int listening_prepare(struct listening *l, const struct broker_config *c, struct
                        : zk_auth_configure(c->zookeeper_digest_file, c->zookeeper_set_acl, why);
 }
 
-static void reload(struct tls_context *tls, const char *name, bool is_inter_broker, bool force)
+static struct tls_demands demands_on(const struct listening *l, size_t i)
 {
-        const enum tls_reload usual = is_inter_broker ? TLS_RELOAD_IF_TRUSTED : TLS_RELOAD_IF_CHANGED;
+        return (struct tls_demands){l->config->items[i].advertised.host, i == l->config->inter_broker};
+}
+
+int listening_check_certificates(const struct listening *l, struct reason *why)
+{
+        for (size_t i = 0; i < l->config->n; i++) {
+                const struct tls_demands d = demands_on(l, i);
+                /* The outgoing context has the same certificate, and also knows the system's CAs. */
+                struct tls_context *tls = d.shares_trust_store ? login_tls_context() : l->items[i].tls;
+                struct reason cause;
+
+                if (!tls || tls_context_check(tls, &d, &cause) == 0)
+                        continue;
+                /* Brokers could not connect to each other. What clients verify is unknown. */
+                if (d.shares_trust_store)
+                        return reason_set(why, "listener %s: %.680s", l->items[i].api.name, cause.text);
+                slog_warning("tls-certificate-invalid",
+                             "clients that verify this listener's certificate cannot connect",
+                             SL_STR("listener", l->items[i].api.name), SL_STR("why", cause.text));
+        }
+        return 0;
+}
+
+static void reload(struct tls_context *tls, const char *name, struct tls_demands d, bool force)
+{
         struct reason why = {"out of memory"};
-        int r = tls ? tls_context_reload(tls, force ? TLS_RELOAD_ALWAYS : usual, &why) : 0;
+        int r = tls ? tls_context_reload(tls, force ? NULL : &d, &why) : 0;
 
         if (r < 0)
                 slog_error("tls-reload-failed", "keeping the previous certificates", SL_STR("listener", name),
@@ -96,9 +120,9 @@ static void reload(struct tls_context *tls, const char *name, bool is_inter_brok
 
 void listening_reload(struct listening *l, bool force)
 {
-        reload(login_tls_context(), "outgoing", true, force);
-        for (size_t i = 0; i < LISTENERS_MAX; i++)
-                reload(l->items[i].tls, l->items[i].api.name, !l->items[i].api.secondary, force);
+        reload(login_tls_context(), "outgoing", demands_on(l, l->config->inter_broker), force);
+        for (size_t i = 0; i < l->config->n; i++)
+                reload(l->items[i].tls, l->items[i].api.name, demands_on(l, i), force);
 }
 
 static int on_reload_timer(struct loop *loop, void *userdata)

@@ -26,3 +26,6 @@ int listening_prepare(struct listening *l, const struct broker_config *c, struct
 int listening_open(struct listening *l, struct net_server *net, struct loop *control_loop) must_check;
 void listening_reload(struct listening *l, bool force);
 void listening_done(struct listening *l); /* after the network threads have ended */
+/* After listening_prepare(). -EINVAL if other brokers would reject the certificate; warns if clients would.
+ */
+int listening_check_certificates(const struct listening *l, struct reason *why) must_check;

@@ -418,7 +418,10 @@ int server_check_files(const struct broker_config *c, char **ret_error)
         const struct http_files files = admin_files(c);
         cleanup_with(listening_done) struct listening l = {0};
         int r = load_credentials(&l, c, ret_error);
+        struct reason why;
 
+        if (r >= 0 && listening_check_certificates(&l, &why) < 0)
+                return config_problem(ret_error, "%s", why.text);
         return r < 0 ? r : http_files_check(&files, ret_error);
 }
 

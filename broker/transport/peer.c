@@ -33,7 +33,7 @@ static bool has_purpose(gnutls_x509_crt_t c, const char *purpose)
         }
 }
 
-static bool is_pinned(gnutls_x509_crt_t c, gnutls_certificate_credentials_t trust)
+bool certificate_is_pinned(gnutls_x509_crt_t c, gnutls_certificate_credentials_t trust)
 {
         gnutls_x509_trust_list_iter_t iterator = NULL;
         gnutls_x509_trust_list_t list;
@@ -93,7 +93,8 @@ const char *peer_certificate_problem(gnutls_session_t s, gnutls_certificate_cred
             gnutls_x509_crt_import(leaf, chain, GNUTLS_X509_FMT_DER) < 0)
                 return "cannot be read";
         if (gnutls_x509_crt_get_expiration_time(leaf) < time(NULL)) {
-                bool java_may_accept = is_pinned(leaf, trust) || gnutls_x509_crt_check_issuer(leaf, leaf);
+                bool java_may_accept =
+                        certificate_is_pinned(leaf, trust) || gnutls_x509_crt_check_issuer(leaf, leaf);
 
                 return java_may_accept ? "has expired; renew it (unlike Java, Stepdown checks this even if "
                                          "it is in the trust store)"
@@ -103,31 +104,10 @@ const char *peer_certificate_problem(gnutls_session_t s, gnutls_certificate_cred
                 return "is not valid yet; check the clocks";
         /* The operator trusts this very certificate, so its issuers and its purpose do not matter. */
         problem = chain_problem(s, leaf, is_client);
-        if (problem && !is_pinned(leaf, trust))
+        if (problem && !certificate_is_pinned(leaf, trust))
                 return problem;
         if (host && !gnutls_x509_crt_check_hostname(leaf, host))
                 return "does not match the host name; add the advertised host to its subject alternative "
                        "names";
         return NULL;
-}
-
-bool own_certificate_is_trusted(gnutls_certificate_credentials_t own)
-{
-        gnutls_x509_trust_list_t list;
-        gnutls_x509_crt_t *chain;
-        unsigned n, status;
-        bool is_trusted;
-
-        if (gnutls_certificate_get_x509_crt(own, 0, &chain, &n) < 0)
-                return false;
-        gnutls_certificate_get_trust_list(own, &list);
-        is_trusted =
-                is_pinned(chain[0], own) ||
-                (gnutls_x509_trust_list_verify_crt(list, chain, n, GNUTLS_VERIFY_DISABLE_TRUSTED_TIME_CHECKS,
-                                                   &status, NULL) == 0 &&
-                 status == 0);
-        for (unsigned i = 0; i < n; i++)
-                gnutls_x509_crt_deinit(chain[i]);
-        gnutls_free(chain);
-        return is_trusted;
 }

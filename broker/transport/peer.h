@@ -11,5 +11,5 @@ const char *peer_certificate_problem(gnutls_session_t s, gnutls_certificate_cred
                                      bool is_client, const char *host);
 /* Whether such a result is an expiry for which Java rejects the certificate too. */
 bool peer_problem_is_expiry(const char *problem);
-/* Whether the certificate in @own is in its trust list, or has a valid chain to a CA there. */
-bool own_certificate_is_trusted(gnutls_certificate_credentials_t own);
+/* Whether @c itself is in the trust list. */
+bool certificate_is_pinned(gnutls_x509_crt_t c, gnutls_certificate_credentials_t trust);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/portable.h"
+#include "transport/own_certificate.h"
 #include "transport/peer.h"
 #include "transport/stores.h"
 
@@ -31,6 +32,7 @@ struct tls_context {
         gnutls_certificate_request_t client_auth;
         gnutls_priority_t priority; /* sessions hold references of their own */
         uint64_t files_stamp;
+        bool files_rejected;
         _Atomic int64_t expiry_s;
         pthread_mutex_t lock;
         struct credentials *current; /* lock */
@@ -95,26 +97,51 @@ static int64_t earliest_expiry(gnutls_certificate_credentials_t x509)
         return earliest;
 }
 
-int tls_context_reload(struct tls_context *c, enum tls_reload when, struct reason *why)
+static unsigned faults_of(const struct tls_context *c, const struct credentials *k,
+                          const struct tls_demands *d)
+{
+        unsigned faults = own_certificate_faults(k->x509, c->skips_host ? NULL : d->host);
+
+        return d->shares_trust_store ? faults : faults & ~(unsigned)CERTIFICATE_UNTRUSTED;
+}
+
+static unsigned current_faults(struct tls_context *c, const struct tls_demands *d)
+{
+        unsigned faults;
+
+        pthread_mutex_lock(&c->lock);
+        faults = faults_of(c, c->current, d);
+        pthread_mutex_unlock(&c->lock);
+        return faults;
+}
+
+int tls_context_check(struct tls_context *c, const struct tls_demands *d, struct reason *why)
+{
+        return own_certificate_explain(current_faults(c, d), d->host, why);
+}
+
+static int check_renewal(struct tls_context *c, const struct credentials *fresh, const struct tls_demands *d,
+                         struct reason *why)
+{
+        unsigned known = current_faults(c, d);
+
+        /* Nothing is worse than an expired certificate. Peers evidently tolerate the other known faults. */
+        if (known & CERTIFICATE_EXPIRED)
+                return 0;
+        return own_certificate_explain(faults_of(c, fresh, d) & ~known, d->host, why);
+}
+
+static int replace_credentials(struct tls_context *c, const struct tls_demands *d, struct reason *why)
 {
         cleanup_with(credentials_unrefp) struct credentials *fresh = NULL;
         struct credentials *old;
-        uint64_t stamp = stores_stamp(&c->settings);
 
-        if (when != TLS_RELOAD_ALWAYS && stamp == c->files_stamp)
-                return 0;
-        c->files_stamp = stamp;
         fresh = calloc(1, sizeof(*fresh));
         if (!fresh || gnutls_certificate_allocate_credentials(&fresh->x509) < 0)
                 return reason_set(why, "out of memory");
         fresh->refs = 1;
-        if (load(c, fresh->x509, why) < 0)
+        if (load(c, fresh->x509, why) < 0 || (d && check_renewal(c, fresh, d, why) < 0))
                 return -EINVAL;
-        /* Peers that share this trust store would reject every new connection. */
-        if (when == TLS_RELOAD_IF_TRUSTED && tls_context_trusts_itself(c) &&
-            !own_certificate_is_trusted(fresh->x509))
-                return reason_set(why, "the trust store no longer accepts this broker's certificate; check "
-                                       "its CA and its dates, or send SIGHUP to use it anyway");
         c->expiry_s = earliest_expiry(fresh->x509);
         pthread_mutex_lock(&c->lock);
         old = c->current;
@@ -122,6 +149,21 @@ int tls_context_reload(struct tls_context *c, enum tls_reload when, struct reaso
         pthread_mutex_unlock(&c->lock);
         credentials_unref(old);
         return 1;
+}
+
+int tls_context_reload(struct tls_context *c, const struct tls_demands *d, struct reason *why)
+{
+        uint64_t stamp = stores_stamp(&c->settings);
+        bool is_unchanged = d && stamp == c->files_stamp;
+        int r;
+
+        /* The same files can become acceptable: their start date arrives, or a descriptor is free again. */
+        if (is_unchanged && !c->files_rejected)
+                return 0;
+        r = replace_credentials(c, d, why);
+        c->files_stamp = stamp;
+        c->files_rejected = r < 0;
+        return is_unchanged ? MAX(r, 0) : r;
 }
 
 /* A policy is either named SYSTEM, as every allowlist is, or it sets the library's default. */
@@ -154,7 +196,7 @@ int tls_context_new(const struct tls_settings *s, bool server, struct tls_contex
                 c->client_auth = GNUTLS_CERT_REQUEST;
         else if (strcasecmp(auth, "none") != 0)
                 return reason_set(why, "ssl.client.auth must be required, requested or none");
-        if (read_policy(&c->priority, why) < 0 || tls_context_reload(c, TLS_RELOAD_ALWAYS, why) < 0)
+        if (read_policy(&c->priority, why) < 0 || tls_context_reload(c, NULL, why) < 0)
                 return -EINVAL;
         *ret = TAKE_PTR(c);
         return 0;
@@ -183,16 +225,6 @@ int tls_context_renew(struct tls_context *c, struct tls_context **ret, struct re
 int64_t tls_context_expiry_s(struct tls_context *c)
 {
         return c->expiry_s;
-}
-
-bool tls_context_trusts_itself(struct tls_context *c)
-{
-        bool is_trusted;
-
-        pthread_mutex_lock(&c->lock);
-        is_trusted = own_certificate_is_trusted(c->current->x509);
-        pthread_mutex_unlock(&c->lock);
-        return is_trusted;
 }
 
 int tls_session_verify(gnutls_session_t s)

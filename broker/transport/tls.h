@@ -26,19 +26,21 @@ struct tls_context;
 int tls_context_new(const struct tls_settings *s, bool server, struct tls_context **ret, struct reason *why)
         must_check;
 struct tls_context *tls_context_free(struct tls_context *c); /* its sessions may live on */
-enum tls_reload {
-        TLS_RELOAD_ALWAYS,
-        TLS_RELOAD_IF_CHANGED,
-        TLS_RELOAD_IF_TRUSTED, /* the same, but a context that trusts itself must continue to */
+
+/* What peers require of a context's own certificate, besides valid dates. */
+struct tls_demands {
+        const char *host;        /* as they know it, or NULL */
+        bool shares_trust_store; /* they verify it with a trust store like its own */
 };
 
-/* Loads the files again for future connections. 1: reloaded. After an
- * error the previous certificates stay in use. */
-int tls_context_reload(struct tls_context *c, enum tls_reload when, struct reason *why) must_check;
+/* 0, or -EINVAL with a reason if peers would reject its certificate. */
+int tls_context_check(struct tls_context *c, const struct tls_demands *d, struct reason *why) must_check;
+/* Loads the files again for future connections. 1: reloaded. After an error the previous certificates stay in
+ * use. With @d, it loads only changed files that meet the demands no worse. Each call retries rejected files,
+ * but only the first returns their error. */
+int tls_context_reload(struct tls_context *c, const struct tls_demands *d, struct reason *why) must_check;
 /* Like a reload, but @c keeps its certificates. 1: the files have changed, and *ret has the new ones. */
 int tls_context_renew(struct tls_context *c, struct tls_context **ret, struct reason *why) must_check;
-/* Whether its trust store accepts its own certificate. */
-bool tls_context_trusts_itself(struct tls_context *c);
 int64_t tls_context_expiry_s(struct tls_context *c); /* the earliest of its own chain, since 1970 */
 
 /* A session with a reference to the current certificates. @host, which must outlive the handshake, is NULL

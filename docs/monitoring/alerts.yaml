@@ -345,6 +345,14 @@ groups:
           description: Each expiry causes elections. Check ZooKeeper's fsync latency, swapping and CPU steal time.
           runbook: docs/operating/troubleshooting.md#zookeeper-is-down
 
+      - alert: StepdownCertificateExpires
+        expr: stepdown_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires within two weeks"
+          description: Renew it. If you have, the broker's event tls-reload-failed shows why it keeps the old one.
+          runbook: docs/operating/security.md#certificates
+
       - alert: StepdownProducePurgatoryGrows
         expr: >-
           stepdown_purgatory_waiting{purgatory="produce"} > 1000

@@ -107,5 +107,6 @@ bool own_node_is_renewed(const struct own_node *own, const struct server_node *l
                 return false;
         expiry_s = tls_context_expiry_s(id->tls);
         /* Kafka tests this key store against its trust store when it starts. */
-        return expiry_s > time(NULL) && tls_context_trusts_itself(id->tls);
+        return expiry_s > time(NULL) &&
+               tls_context_check(id->tls, &(struct tls_demands){.shares_trust_store = true}, &ignored) == 0;
 }

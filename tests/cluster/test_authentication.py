@@ -128,7 +128,8 @@ class Logins(ClusterCase):
     def test_certificates_are_reloaded_and_host_names_verified(self):
         cl, broker = self.cluster, self.cluster[1]
         cl.ca.issue("broker1", days=30, names="DNS:elsewhere.invalid")
-        c.wait_for("it notices the new files", lambda: "127.0.0.1" in (e := self.attempt(cl.tls_only(), "SSL"))
+        broker.signal(signal.SIGHUP)
+        c.wait_for("it loads the new files", lambda: "127.0.0.1" in (e := self.attempt(cl.tls_only(), "SSL"))
                    and "name" in e, interval=0.5)
         self.assertEqual(self.attempt(cl.tls_only() | {"ssl.endpoint.identification.algorithm": ""}, "SSL"), "")
         expiry = broker.metric('stepdown_tls_certificate_expiry_timestamp_seconds{listener="SSL"}')
@@ -141,21 +142,6 @@ class Logins(ClusterCase):
         c.wait_for("it reports the damage", lambda: "tls-reload-failed" in broker.log)
         self.assertEqual(self.attempt(cl.login("alice")), "")
         cl.ca.issue("broker1")
-
-
-class UntrustedRenewal(ClusterCase):
-    brokers, sidecars, cluster_class = 1, False, SecureCluster
-
-    def served(self):
-        return ssl.get_server_certificate((self.cluster[1].host, self.cluster[1].settings["kafka"]), timeout=60)
-
-    def test_the_inter_broker_listener_takes_a_certificate_of_another_ca_only_on_sighup(self):
-        broker, before = self.cluster[1], self.served()
-        stranger, _ = Authority(self.cluster.dir, "other").issue("broker1")
-        c.wait_for("it rejects the files", lambda: re.search(r"SASL_SSL.*no longer accepts", broker.log))
-        self.assertEqual(self.served(), before)
-        broker.signal(signal.SIGHUP)
-        c.wait_for("it reloads", lambda: self.served() == stranger.read_text())
 
 
 class JksBroker(ClusterCase):

@@ -131,7 +131,7 @@ class SecondDay(ReleaseCase):
         stranger, key = (path.read_text() for path in Authority(self.client.dir, "other").issue("stranger"))
         self.put_secret("tls", {"tls.crt": stranger, "tls.key": key, "ca.crt": self.ca.cert.read_text()})
         self.put_secret("admin", {"token": "first"})
-        self.wait_events("not signed by ca.crt")
+        self.wait_events("trust store does not accept")
         certificate = self.put_secrets("second", {"empty": "", "later": "y"})
         self.wait_events("password of user broker", "ZooKeeper digest", "entry of user empty")
         c.wait_for("the users have changed", lambda: "later" in (users := self.stepdown("users", "list"))

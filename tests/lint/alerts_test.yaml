@@ -216,3 +216,20 @@ tests:
               description: A failover would wait for the session timeout. Check that the broker runs, as the same user as the sidecar.
               runbook: docs/operating/crashes.md#when-a-broker-crashes
       - {eval_time: 45m, alertname: StepdownBrokerUnwatched, exp_alerts: []}
+
+  - name: a certificate enters its last two weeks, and is renewed
+    interval: 1m
+    input_series:
+      - series: 'stepdown_tls_certificate_expiry_timestamp_seconds{job="a", instance="b1:9644", listener="SSL"}'
+        values: '1210200x19 31536000x10'
+    alert_rule_test:
+      - {eval_time: 5m, alertname: StepdownCertificateExpires, exp_alerts: []}
+      - eval_time: 15m
+        alertname: StepdownCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, instance: 'b1:9644', listener: SSL}
+            exp_annotations:
+              summary: The certificate of listener SSL on b1:9644 expires within two weeks
+              description: Renew it. If you have, the broker's event tls-reload-failed shows why it keeps the old one.
+              runbook: docs/operating/security.md#certificates
+      - {eval_time: 25m, alertname: StepdownCertificateExpires, exp_alerts: []}
