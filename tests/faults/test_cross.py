@@ -14,7 +14,7 @@ PAIRS = len(OWN_STATES) * len(EVENTS)
 FEW = ("roll:healthy:none:1", "stop:behind:expire-controller:1", "drain:catching-up:crash-other:1",
        "drain:healthy:expire-this:1", "shutdown:healthy:crash-other:1", "stop:dead:expire-this:1",
        "stop:behind:none:1", "stop:behind:crash-this:1", "two-stops:healthy:none:1",
-       "decommission:unused-link:none:1")
+       "decommission:unused-link:none:1", "roll:unused-link:lose-other:1")
 # Release 0.6.0 fails each of these.
 REGRESSIONS = (
     "demote:stuck:none:1",  # it elects the follower that could not copy

@@ -101,6 +101,9 @@ static void it_waits_for_an_election_but_not_for_a_dead_leader(void **state)
         assert_int_equal(rule().gap, GAP_UNSAFE);
         replicas[1].has_waited = true;
         assert_int_equal(rule().decision, RULING_WAIT);
+        replicas[2].alive = false;
+        partition.min_isr = 1;
+        assert_int_equal(rule().decision, RULING_WAIT);
 }
 
 static void without_a_replica_to_spare_it_stops_unprotected(void **state)
