@@ -156,9 +156,7 @@ static bool removal_is_safe(const struct ctx_partition *p)
                         deletes_complete_copy |= (in_isr || s->eligible) && !s->damaged;
                 } else {
                         n_target++;
-                        /* A follower that cannot reach the leader is about to leave the ISR. */
-                        n_reliable +=
-                                in_isr && stays && !health_peers_contain(&s->broker->unreachable, p->leader);
+                        n_reliable += in_isr && stays;
                 }
         }
         /* A target that is smaller than min.insync.replicas is the operator's explicit choice. */
@@ -166,33 +164,48 @@ static bool removal_is_safe(const struct ctx_partition *p)
                n_reliable >= (p->topic->settings_unknown ? n_target : MIN(p->topic->min_isr, n_target));
 }
 
-/* The leader is to be removed, and an in-sync member of the target cannot reach it or another member. A move
- * could then stall writes that work now, and would delete the one replica that all others reach. */
-static bool moves_onto_broken_link(const struct ctx_partition *p)
+/* An in-sync member of the target that cannot reach @broker, or NULL. */
+static const struct ctx_slot *cut_off_from(const struct ctx_partition *p, int32_t broker)
 {
-        const struct ctx_slot *const end = p->slots + p->n_slots;
-        bool leader_leaves = false, is_broken = false;
-
-        for (const struct ctx_slot *to = p->slots; to < end; to++) {
-                bool leads = to->broker_id == p->leader;
-
-                leader_leaves |= leads && to->removing;
-                if (!leads && (to->removing || !ctx_in_isr(p, to->broker_id)))
-                        continue;
-                for (const struct ctx_slot *from = p->slots; from < end; from++)
-                        is_broken |= !from->removing && ctx_in_isr(p, from->broker_id) &&
-                                     health_peers_contain(&from->broker->unreachable, to->broker_id);
-        }
-        return leader_leaves && is_broken;
+        for (const struct ctx_slot *s = p->slots; s < p->slots + p->n_slots; s++)
+                if (!s->removing && ctx_in_isr(p, s->broker_id) &&
+                    health_peers_contain(&s->broker->unreachable, broker))
+                        return s;
+        return NULL;
 }
 
-static bool ready(const struct controller *c, const struct ctx_partition *p)
+/* A replica that cannot reach the leader, or a possible successor, would not stay in sync. Completing could
+ * then stop writes, and would delete a replica that keeps them working. */
+static bool awaits_link(struct controller *c, struct ctx_partition *p)
+{
+        const struct ctx_slot *leader = ctx_slot(p, p->leader);
+
+        for (const struct ctx_slot *to = p->slots; leader && to < p->slots + p->n_slots; to++) {
+                bool may_lead =
+                        to == leader || (leader->removing && !to->removing && ctx_in_isr(p, to->broker_id));
+                const struct ctx_slot *from = may_lead ? cut_off_from(p, to->broker_id) : NULL;
+                int64_t suppressed;
+
+                if (!from)
+                        continue;
+                if (slog_gate_pass(&c->writer.slow_gate, loop_now_ms(c->loop), &suppressed))
+                        slog_warning("reassignment-awaits-link",
+                                     "a reassignment waits because one broker cannot reach another; repair "
+                                     "the link, or choose other replicas",
+                                     SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
+                                     SL_INT("from", from->broker_id), SL_INT("to", to->broker_id));
+                return true;
+        }
+        return false;
+}
+
+static bool ready(struct controller *c, struct ctx_partition *p)
 {
         struct ctx_assigned now[ASSIGNMENT_MAX];
 
         return p->has_state && ctx_partition_online(&c->ctx, p) && target_can_lead(p) && removal_is_safe(p) &&
-               !moves_onto_broken_link(p) &&
-               (target_in_sync(p) || assignment_is_cancellation(now, assignment_of(p, now)));
+               (target_in_sync(p) || assignment_is_cancellation(now, assignment_of(p, now))) &&
+               !awaits_link(c, p);
 }
 
 /* Has what is removed neither leadership nor ISR membership any more? */
