@@ -21,8 +21,10 @@ struct kclient_options {
         int64_t reconnect_backoff_max_ms;
         size_t max_response_bytes; /* default 100 MiB */
         int max_inflight;          /* default 5: further requests wait in FIFO order */
-        bool fail_fast;   /* waiting requests fail with the connection attempt, not at their deadline */
-        bool mostly_idle; /* keep no buffers between responses */
+        int silent_host_s; /* reconnect when the peer's kernel has acknowledged nothing for so long; 0: never
+                            */
+        bool fail_fast;    /* waiting requests fail with the connection attempt, not at their deadline */
+        bool mostly_idle;  /* keep no buffers between responses */
 };
 
 /* @r: 0, or -errno:

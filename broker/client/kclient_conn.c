@@ -201,6 +201,15 @@ static int kclient_open_socket(struct kclient *c)
         (void)setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1},
                          sizeof(int)); /* slower without, not wrong */
         (void)setsockopt(c->fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
+        /* After a broken link is repaired, TCP's backoff would keep the connection silent for as long again.
+         */
+        if (c->options.silent_host_s > 0) {
+                (void)setsockopt(c->fd, IPPROTO_TCP, TCP_KEEPIDLE, &(int){c->options.silent_host_s / 2},
+                                 sizeof(int));
+                (void)setsockopt(c->fd, IPPROTO_TCP, TCP_KEEPINTVL, &(int){1}, sizeof(int));
+                (void)setsockopt(c->fd, IPPROTO_TCP, TCP_USER_TIMEOUT,
+                                 &(int){c->options.silent_host_s * 1000}, sizeof(int));
+        }
         if (connect(c->fd, ai->ai_addr, ai->ai_addrlen) < 0 && errno != EINPROGRESS && errno != EINTR)
                 return -errno;
         c->events = EPOLLOUT; /* a connection made at once is found by the first wake-up too */

@@ -126,6 +126,7 @@ int fetcher_client(struct fetcher *f, struct kclient **client)
         char id[64];
         struct kclient_options ko = {.client_id = id,
                                      .connect_timeout_ms = 2000,
+                                     .silent_host_s = 8,
                                      .reconnect_backoff_ms = 50,
                                      .reconnect_backoff_max_ms = o->replica_fetch_backoff_ms,
                                      .max_response_bytes = largest_answer(o),
