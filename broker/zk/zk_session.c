@@ -454,8 +454,12 @@ static int on_tick(struct loop *l, void *userdata)
                         zk_send_nudge(z);
         } else if (z->state == ZKS_CONNECTING) {
                 bool is_urgent = now_ms - z->lost_since_ms < z->session_timeout_ms;
+                /* With a new list, the library would choose at random, and might return to the silent server.
+                 */
+                bool tries_others = now_ms - z->lost_since_ms < z->session_timeout_ms / 12;
 
-                again = now_ms - z->last_resolve_ms >= (is_urgent ? RESOLVE_SOON_MS : RESOLVE_AGAIN_MS);
+                again = !tries_others &&
+                        now_ms - z->last_resolve_ms >= (is_urgent ? RESOLVE_SOON_MS : RESOLVE_AGAIN_MS);
         }
         z->resting = is_resting(z);
         /* Half a beat, so that a beat is late by half an interval at most. */
