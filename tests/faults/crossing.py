@@ -266,6 +266,10 @@ class Crossing:
         if status:
             self.console.watch(LIMIT_S, self.repairing.is_set)
             self.wait_whole(broker.id if arguments[0] == "drain" else None)  # a drain outlasts its failed command
+            # A roll that has ended for another reason must still report a stop that this test has forced.
+            if arguments[0] == "roll" and any(stop.forced < now() for stop in self.history.stops):
+                status, _ = self.console.run(broker, *self.console.repetition(arguments))
+        if status:
             status, _ = self.console.run(broker, *self.console.repetition(arguments), is_way_out=True)
         return status == 0
 

@@ -411,6 +411,7 @@ void drain_fill_limits(struct controller *c, const struct ctx_broker *b, struct 
 {
         const struct drain *d = b->drain;
 
+        f->overruled = d->overruled;
         f->signalled = !list_empty(&d->shutdowns);
         if (d->deadline_ms > 0)
                 f->deadline_ms = MAX(loop_now_ms(c->loop) + d->deadline_ms - clock_real_ms(), INT64_C(1));

@@ -45,7 +45,7 @@ static bool is_near_deadline(const struct move_facts *f)
  * only if the leader must go anyway, because those writes would then be lost. */
 static bool awaits_link(const struct move_facts *f)
 {
-        return f->cut_off && !f->sick && !f->signalled && !is_near_deadline(f);
+        return f->cut_off && !f->sick && !f->signalled && !f->overruled && !is_near_deadline(f);
 }
 
 static enum move_action hold(struct move *m, const struct move_facts *f)
@@ -67,6 +67,9 @@ static bool must_force(const struct move *m, const struct move_facts *f)
          * whose control requests stall keeps serving clients, and would not learn of its replacement. */
         if (m->missing == MOVE_UNKNOWN)
                 return false;
+        /* A successor that lacks nothing never leaves the ISR, so nothing else would end this wait. */
+        if (f->overruled && f->cut_off && m->missing == 0)
+                return true;
         /* If the process ends first, the same records are lost and the partition goes offline too. */
         if (f->signalled && f->now_ms - m->since_ms >= PATIENCE_MS)
                 return true;

@@ -37,6 +37,7 @@ struct move_facts {
         bool supported;      /* false: the leader is Apache Kafka or an older release */
         int64_t deadline_ms; /* of the drain that wants the move; 0: none */
         bool signalled;      /* the leader has received SIGTERM */
+        bool overruled;      /* an operator has forced that drain */
         bool sick;           /* the leader is replaced because its log is damaged or its disk is full */
         bool unverified;     /* the successor is, since a crash, and the leader is not */
         bool cut_off;        /* the successor reports that it cannot reach the leader */

@@ -204,8 +204,8 @@ static bool ready(struct controller *c, struct ctx_partition *p)
         struct ctx_assigned now[ASSIGNMENT_MAX];
 
         return p->has_state && ctx_partition_online(&c->ctx, p) && target_can_lead(p) && removal_is_safe(p) &&
-               (target_in_sync(p) || assignment_is_cancellation(now, assignment_of(p, now))) &&
-               !awaits_link(c, p);
+               (assignment_is_cancellation(now, assignment_of(p, now)) ||
+                (target_in_sync(p) && !awaits_link(c, p)));
 }
 
 /* Has what is removed neither leadership nor ISR membership any more? */

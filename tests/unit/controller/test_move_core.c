@@ -220,6 +220,17 @@ static void a_cut_off_successor_holds_up_writes_only_if_the_leader_must_go(void 
         }
 }
 
+static void a_forced_drain_takes_a_cut_off_successor_only_if_it_lacks_nothing(void **state)
+{
+        struct move complete = reported(false, 0), lacking = reported(false, 7);
+        struct move_facts f = facts_at(1);
+
+        (void)state;
+        f.cut_off = f.overruled = true;
+        assert_int_equal(move_decide(&complete, &f), MOVE_FORCE);
+        assert_int_equal(move_decide(&lacking, &f), MOVE_WAIT);
+}
+
 static void a_leaders_failure_forces_a_move_that_is_not_ready(void **state)
 {
         struct move none = {0}, ready = reported(true, 0), lagging = reported(false, 7);
@@ -248,6 +259,7 @@ int main(void)
                 cmocka_unit_test(nothing_forces_a_move_that_the_leader_has_not_confirmed),
                 cmocka_unit_test(a_leader_that_has_stepped_down_leaves_the_risk_unknown),
                 cmocka_unit_test(a_cut_off_successor_holds_up_writes_only_if_the_leader_must_go),
+                cmocka_unit_test(a_forced_drain_takes_a_cut_off_successor_only_if_it_lacks_nothing),
                 cmocka_unit_test(a_leaders_failure_forces_a_move_that_is_not_ready),
                 cmocka_unit_test(a_sick_leader_waits_four_seconds_for_its_successor),
                 cmocka_unit_test(the_wait_for_an_unverified_successor_is_bounded),
