@@ -73,16 +73,6 @@ int replica_hints_put(const struct replica_hints *h, struct arena *a, struct nod
         return 0;
 }
 
-bool replica_manager_is_offline(struct replica_manager *m, struct wire_str topic, int32_t partition)
-{
-        cleanup_with(partition_unrefp) struct partition *p = NULL;
-
-        if (!atomic_load(&m->any_went_offline))
-                return false;
-        p = replica_find(m, topic, partition);
-        return p && partition_check_log(p);
-}
-
 int16_t replica_client_error(struct partition *p, int16_t error, const struct wire_message *response,
                              int16_t version)
 {

@@ -50,7 +50,6 @@ struct replica_manager {
         struct loop_task offline_task;       /* [replication thread] */
         struct loop_task disks_task;         /* [housekeeping thread] */
         atomic_bool offline_posted, disks_posted;
-        atomic_bool any_went_offline;
         bool all_dirs_failed; /* likewise; told */
         struct loop_timer *isr_tick, *isr_retry, *hw_checkpoint, *retention, *recovery_points, *compaction,
                 *flush_timer, *count, *producer_trim;

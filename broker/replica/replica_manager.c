@@ -196,7 +196,6 @@ static void went_offline(void *userdata)
 {
         struct replica_manager *m = userdata;
 
-        atomic_store(&m->any_went_offline, true);
         if (!atomic_exchange(&m->offline_posted, true))
                 loop_post_task(m->replication, &m->offline_task);
         replica_manager_check_dirs(m);

@@ -327,8 +327,5 @@ struct replica_counts {
         int32_t produce_waiting, fetch_waiting; /* in the purgatories (R75) */
 };
 void replica_manager_get_counts(struct replica_manager *m, struct replica_counts *ret);
-/* Whether this broker's replica has gone offline after an I/O error. Takes no lock until one has. [any
- * thread] */
-bool replica_manager_is_offline(struct replica_manager *m, struct wire_str topic, int32_t partition);
 /* Whether a reassignment is adding this replica to the broker. */
 bool replica_manager_is_adding(struct replica_manager *m, const char *topic, int32_t partition);

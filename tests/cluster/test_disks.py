@@ -1,16 +1,12 @@
 """A disk that fails under a broker: its replicas go, their leadership moves, the rest goes on."""
 
 import json
-import os
 import re
-import signal
 import time
 import unittest
 
 import cluster as c
-import kafka_wire as k
 from harness import PATIENT, ClusterCase, Load
-from kafka_link import Link
 from kafka_load import KafkaLoad
 
 
@@ -64,20 +60,6 @@ class FailedDisk(ClusterCase):
         self.victim.start()
         self.cluster.wait_in_sync()
         self.assertTrue(all(sorted(p["isr"]) == [1, 2, 3] for p in self.cluster.partitions("bad")))
-
-    def test_a_broker_does_not_name_itself_the_leader_of_an_offline_replica(self):
-        self.place("stale", [[2, 1, 3], [2, 3, 1]])
-        self.addCleanup(self.fault.unlink)
-        with Link(self.victim, 60).introduce("librdkafka") as link:
-            def leaders():
-                return [p["leader"] for p in link.metadata(["stale"])["topics"][0]["partitions"]]
-
-            c.wait_for("it knows that it leads", lambda: leaders() == [2, 2])
-            os.kill(self.cluster.zookeeper_pid(), signal.SIGSTOP)  # so that the controller cannot move the partition
-            self.addCleanup(os.kill, self.cluster.zookeeper_pid(), signal.SIGCONT)
-            self.fault.write_text("/stale-0")
-            self.assertNotEqual(link.produce("stale", k.batch([b"x"]), acks=1)["error"], 0)
-            self.assertEqual(leaders(), [-1, 2])
 
     def test_a_report_outlives_the_controller(self):
         self.place("later", [[2, 1, 3], [3, 2, 1]])

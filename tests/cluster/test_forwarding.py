@@ -79,6 +79,16 @@ class Forwarding(Case):
                 self.assertIn(answer["error"], (NOT_LEADER, FENCED_EPOCH), software)
                 self.assertEqual(answer["preferred"], -1)
 
+    def test_only_franz_go_gets_another_error_for_an_old_epoch(self):
+        topic_id = self.link.metadata([self.topic], version=12)["topics"][0]["id"]
+        self.hand_over()
+        self.undo(1)  # only a follower compares epochs, and broker 2 is one when leadership has returned
+        c.wait_for("leadership returns", lambda: self.link.offset(self.topic, -1)[0] == 0)
+        self.assertEqual(self.produce(acks=-1)["error"], 0)
+        for software, expected in (("kgo", NOT_LEADER), *((name, FENCED_EPOCH) for name in OTHER_LIBRARIES)):
+            with Link(self.cluster[2], 60).introduce(software) as link:
+                self.assertEqual(link.fetch(topic_id, 0, version=16, epoch=0)["error"], expected, software)
+
     def test_each_of_many_partitions_is_redirected_twice(self):
         self.place("many", [[1, 2]] * 300, min_isr=1)
         self.hand_over()

@@ -71,16 +71,6 @@ static bool take_stray(struct api_request *r, struct wire_str topic, int32_t par
         return true;
 }
 
-/* The controller learns of an offline replica later than its clients do. A response that still named this
- * broker could reach a client after one that names the successor. */
-static bool disowns(const struct api_request *r, struct wire_str topic,
-                    const struct metadata_response_partition *p)
-{
-        return p->leader_id == r->api->env.broker_id &&
-               replica_manager_is_offline(r->api->env.replicas, topic, p->partition_index) &&
-               remedy_applies(r, REMEDY_DISOWN_OFFLINE);
-}
-
 void strays_amend_metadata(struct api_request *r, struct metadata_response *res)
 {
         int64_t now_ms = clock_mono_ms();
@@ -91,7 +81,7 @@ void strays_amend_metadata(struct api_request *r, struct metadata_response *res)
                 for (int32_t k = 0; k < t->partitions.n; k++) {
                         struct metadata_response_partition *p = &t->partitions.items[k];
 
-                        if (!disowns(r, t->name, p) && !take_stray(r, t->name, p->partition_index, now_ms))
+                        if (!take_stray(r, t->name, p->partition_index, now_ms))
                                 continue;
                         p->leader_id = -1;
                         p->error_code = KAFKA_LEADER_NOT_AVAILABLE;

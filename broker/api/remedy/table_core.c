@@ -41,9 +41,6 @@ static const unsigned recipients[N_REMEDIES] = {
         /* librdkafka 2.0 to 2.16 can keep a partition at the wrong broker for good (librdkafka#5593). After
          * two seconds of rejections, Metadata names no leader once. Test: test_clients.py. */
         [REMEDY_FREE_STRAY] = RDKAFKA,
-        /* It cannot be freed by a broker that has exited, as one does when its disk fails. Metadata therefore
-         * never names this broker as the leader of an offline replica. Test: test_disks.py. */
-        [REMEDY_DISOWN_OFFLINE] = RDKAFKA,
         /* A producer with acks=0 gets no error, and would lose its records. They are forwarded, and the
          * connection ends as it would otherwise. Test: test_forwarding.py. */
         [REMEDY_FORWARD_UNACKNOWLEDGED] = EVERY_CLIENT,
