@@ -137,7 +137,11 @@ def sent_ms(event):
 def delays(events, kind, from_ms, until_ms):
     """For each record sent in that period. One that is consumed again after a rebalance counts the first time."""
     first = {e.text: e for e in reversed(events) if e.kind == kind}
-    # A record that waits behind a backlog is late only from its end. A pause within the backlog counts too.
     work = sorted(e.at_ms for e in first.values() if e.text.startswith("work") and from_ms <= sent_ms(e) < until_ms)
+
+    def busy_ms(event):
+        return max(min(event.at_ms, work[-1]) - max(sent_ms(event), work[0]), 0) if work else 0
+
+    # The time that the consumer spends on its backlog is no delay, but a pause within the backlog is.
     return [later - earlier for earlier, later in itertools.pairwise(work)] + [
-        e.at_ms - max([sent_ms(e), *work[-1:]]) for e in first.values() if from_ms <= sent_ms(e) < until_ms]
+        e.at_ms - sent_ms(e) - busy_ms(e) for e in first.values() if from_ms <= sent_ms(e) < until_ms]
