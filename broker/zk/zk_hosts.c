@@ -11,9 +11,8 @@
 #include "base/buf.h"
 #include "base/parse.h"
 
-#define DEFAULT_PORT  2181
-#define MAX_HOSTS     32
-#define MAX_ADDRESSES 128
+#define DEFAULT_PORT 2181
+#define MAX_HOSTS    32
 
 struct host {
         char *name;
@@ -140,7 +139,7 @@ static int compare_text(const void *a, const void *b)
 int zk_hosts_resolve(const struct zk_hosts *h, char **ret)
 {
         cleanup_with(buf_donep) struct buf out = {0};
-        char found[MAX_ADDRESSES][80];
+        char found[ZK_ADDRESSES_MAX][80];
         size_t n = 0, distinct = 0;
         int r;
 
@@ -150,7 +149,7 @@ int zk_hosts_resolve(const struct zk_hosts *h, char **ret)
 
                 if (getaddrinfo(h->hosts[i].name, NULL, &hints, &list) != 0)
                         continue; /* one name that resolves is enough to reach the ensemble */
-                for (struct addrinfo *ai = list; ai && n < MAX_ADDRESSES; ai = ai->ai_next)
+                for (struct addrinfo *ai = list; ai && n < ZK_ADDRESSES_MAX; ai = ai->ai_next)
                         if (format_address(ai, h->hosts[i].port, found[n]) == 0)
                                 n++;
                 freeaddrinfo(list);

@@ -9,6 +9,8 @@
  * server that is silent would outlast the session. */
 #define ZK_HOSTS_FILLER "224.0.0.0:1"
 
+#define ZK_ADDRESSES_MAX 128
+
 struct zk_hosts;
 struct zk_resolution;
 

@@ -128,6 +128,20 @@ static void become_connected(struct zk *z)
         zk_pump(z);
 }
 
+/* The library makes its first connection from a separate list. Its position in the main one could then lead
+ * straight back to this server after it has gone silent. */
+static void resume_list_after_server(zhandle_t *zh)
+{
+        char server[128];
+
+        (void)snprintf(server, sizeof(server), "%s", zoo_get_current_server(zh));
+        for (int i = 0; i <= ZK_ADDRESSES_MAX; i++) {
+                zoo_cycle_next_server(zh);
+                if (strcmp(server, zoo_get_current_server(zh)) == 0)
+                        return;
+        }
+}
+
 /* May come again without a loss in between (zk-fencing §1.3). No operation was sent under this session id
  * before, so every id that can own an ephemeral of ours is remembered (KAFKA-14845). */
 static void on_connected(struct zk *z, zhandle_t *zh)
@@ -137,6 +151,7 @@ static void on_connected(struct zk *z, zhandle_t *zh)
         atomic_store(&z->session_id, id);
         atomic_store(&z->negotiated_ms, zoo_recv_timeout(zh));
         remember_session(z, id);
+        resume_list_after_server(zh);
         zk_note_response(z);
         if (z->state == ZKS_CONNECTED) {
                 zk_emit(z, ZK_CONNECTED);
