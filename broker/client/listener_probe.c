@@ -11,6 +11,7 @@
 #include "base/thread.h"
 #include "wire/api_versions.h"
 #include "wire/cursor.h"
+#include "wire/metadata.h"
 
 #define TIMEOUT_S      5
 #define CORRELATION_ID 0x70726f62
@@ -19,7 +20,7 @@ struct listener_probe {
         _Atomic int refs; /* the owner's and the thread's */
         _Atomic int result;
         char host[256], port[8];
-        bool tls;
+        bool tls, wants_metadata;
 };
 
 /* A load balancer accepts connections even without a broker behind it, so only a response counts. */
@@ -40,8 +41,27 @@ static int request_versions(int fd)
         return load_be32(header + 4) == CORRELATION_ID ? 0 : -EPROTO;
 }
 
-static int request_certificate(int fd, const char *host)
+/* 1 if it gets a response, and 0 if the connection is closed. @tls may be NULL. */
+static int request_metadata(int fd, gnutls_session_t tls)
 {
+        cleanup_with(buf_donep) struct buf out = {0};
+        uint8_t first;
+        ssize_t n;
+
+        if (wire_encode_request(wire_api_find(KEY_METADATA)->request, 4, CORRELATION_ID, "stepdown-probe",
+                                &(struct metadata_request){0}, &out) < 0)
+                return -ENOMEM;
+        n = tls ? gnutls_record_send(tls, out.data, out.len) : send(fd, out.data, out.len, MSG_NOSIGNAL);
+        if (n > 0)
+                n = tls ? gnutls_record_recv(tls, &first, 1) : recv(fd, &first, 1, 0);
+        if (n < 0 && (tls ? !gnutls_error_is_fatal((int)n) : errno == EAGAIN || errno == EINTR))
+                return -ETIMEDOUT;
+        return n > 0;
+}
+
+static int request_certificate(int fd, const char *host, bool wants_metadata)
+{
+        int handshake = GNUTLS_E_INTERNAL_ERROR, r = 0;
         gnutls_certificate_credentials_t credentials;
         gnutls_session_t session;
         unsigned certificates = 0;
@@ -55,12 +75,16 @@ static int request_certificate(int fd, const char *host)
                                              strlen(host)); /* an ingress routes by it */
                 if (gnutls_set_default_priority(session) == 0 &&
                     gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, credentials) == 0)
-                        (void)gnutls_handshake(session); /* it may fail for lack of a client certificate */
+                        handshake = gnutls_handshake(session); /* it may fail without a client certificate */
                 (void)gnutls_certificate_get_peers(session, &certificates);
+                if (wants_metadata && handshake == 0)
+                        r = request_metadata(fd, session);
+                else if (wants_metadata && (handshake == GNUTLS_E_TIMEDOUT || handshake == GNUTLS_E_AGAIN))
+                        r = -ETIMEDOUT;
                 gnutls_deinit(session);
         }
         gnutls_certificate_free_credentials(credentials);
-        return certificates > 0 ? 0 : -EPROTO;
+        return certificates > 0 ? r : -EPROTO;
 }
 
 static int try_address(const struct listener_probe *p, const struct addrinfo *a)
@@ -72,12 +96,13 @@ static int try_address(const struct listener_probe *p, const struct addrinfo *a)
             setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) < 0 ||
             connect(fd, a->ai_addr, a->ai_addrlen) < 0)
                 return -errno;
-        return p->tls ? request_certificate(fd, p->host) : request_versions(fd);
+        if (p->tls)
+                return request_certificate(fd, p->host, p->wants_metadata);
+        return p->wants_metadata ? request_metadata(fd, NULL) : request_versions(fd);
 }
 
-static void *run(void *userdata)
+static int try_addresses(const struct listener_probe *p)
 {
-        struct listener_probe *p = userdata;
         struct addrinfo *found;
         int r = -EHOSTUNREACH;
 
@@ -86,7 +111,26 @@ static void *run(void *userdata)
                         r = try_address(p, a);
                 freeaddrinfo(found);
         }
-        p->result = r == -EINPROGRESS || r == -EAGAIN ? -ETIMEDOUT : r;
+        return r == -EINPROGRESS || r == -EAGAIN ? -ETIMEDOUT : r;
+}
+
+int listener_serves_anyone(const char *host, uint16_t port, bool tls)
+{
+        struct listener_probe p = {.tls = tls};
+        int r;
+
+        (void)snprintf(p.host, sizeof(p.host), "%s", host);
+        (void)snprintf(p.port, sizeof(p.port), "%u", port);
+        r = try_addresses(&p);
+        p.wants_metadata = true;
+        return r ?: try_addresses(&p);
+}
+
+static void *run(void *userdata)
+{
+        struct listener_probe *p = userdata;
+
+        p->result = try_addresses(p);
         return listener_probe_free(p);
 }
 

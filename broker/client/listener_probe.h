@@ -13,3 +13,7 @@ int listener_probe_start(const char *host, uint16_t port, bool tls, struct liste
 int listener_probe_result(const struct listener_probe *p);
 /* Accepts and returns NULL. */
 struct listener_probe *listener_probe_free(struct listener_probe *p);
+
+/* Unlike a probe, this blocks for some seconds. 1 if the listener responds to Metadata without a login or a
+ * client certificate, 0 if it is alive but closes the connection instead, or -errno. */
+int listener_serves_anyone(const char *host, uint16_t port, bool tls) must_check;

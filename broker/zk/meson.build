@@ -2,7 +2,8 @@ zk_sources = files('znode_broker.c', 'znode_drains.c', 'znode_health.c', 'znode_
     'ticket.c', 'znode_roster.c', 'znode_state.c', 'znode_topic.c')
 if zookeeper_dep.found()
     zk_sources += files('producer_ids.c', 'registration.c', 'zk_admin.c', 'zk_auth.c', 'zk_barrier.c',
-        'zk_calls.c', 'zk_hosts.c', 'zk_log.c', 'zk_ops.c', 'zk_req.c', 'zk_session.c', 'zk_ticket.c', 'zk_watch.c')
+        'zk_calls.c', 'zk_hosts.c', 'zk_log.c', 'zk_ops.c', 'zk_protect.c',
+        'zk_req.c', 'zk_session.c', 'zk_ticket.c', 'zk_watch.c')
 else
     zk_sources += files('zk_absent.c')
 endif

@@ -114,6 +114,8 @@ int zk_create(struct zk *z, struct loop *loop, const char *path, const char *dat
               bool sequential, zk_fn fn, void *userdata) must_check;
 int zk_set(struct zk *z, struct loop *loop, const char *path, const char *data, int32_t version, zk_fn fn,
            void *userdata) must_check;
+/* Gives the znode the ACL that zk_create() would. */
+int zk_set_acl(struct zk *z, struct loop *loop, const char *path, zk_fn fn, void *userdata) must_check;
 int zk_delete(struct zk *z, struct loop *loop, const char *path, int32_t version, zk_fn fn, void *userdata)
         must_check;
 

@@ -2,6 +2,7 @@
  * need one are never reached. */
 #include "zk/zk_admin.h"
 #include "zk/zk_auth.h"
+#include "zk/zk_protect.h"
 
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 /* NOLINTBEGIN(misc-unused-parameters, readability-non-const-parameter) */
@@ -72,6 +73,11 @@ int zk_admin_set(struct zk_admin *z, const char *path, const char *data, int32_t
 }
 
 int zk_admin_multi(struct zk_admin *z, const struct zk_op *ops, size_t n)
+{
+        return -ENOTSUP;
+}
+
+int zk_protect_all(struct zk_admin *z)
 {
         return -ENOTSUP;
 }

@@ -195,7 +195,7 @@ static int call_wait(struct call *c)
 
 static int full_path(const struct zk_admin *z, const char *path, char out[PATH_SIZE])
 {
-        int n = snprintf(out, PATH_SIZE, "%s%s", z->chroot, path);
+        int n = snprintf(out, PATH_SIZE, "%s%s", z->chroot, *path || *z->chroot ? path : "/");
 
         if (z->attached && !zk_is_connected(z->zk))
                 return -ENOTCONN;
@@ -412,6 +412,15 @@ int zk_admin_set(struct zk_admin *z, const char *path, const char *data, int32_t
         if (r == 0)
                 r = call_wait(&c);
         return explain(z, "write", path, r);
+}
+
+int zk_admin_set_acl(struct zk_admin *z, const char *path)
+{
+        struct call c = {.z = z, .open = 1};
+        char full[PATH_SIZE];
+        int r = full_path(z, path, full) ?: zk_set_acl(z->zk, z->loop, full, on_done, &c);
+
+        return explain(z, "protect", path, r ?: call_wait(&c));
 }
 
 int zk_admin_multi(struct zk_admin *z, const struct zk_op *ops, size_t n)

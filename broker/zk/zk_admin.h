@@ -47,4 +47,5 @@ int zk_admin_create_parents(struct zk_admin *z, const char *path) must_check;
 /* 1 if it has created the chroot, 0 if that exists or there is none. */
 int zk_admin_create_chroot(struct zk_admin *z) must_check;
 int zk_admin_set(struct zk_admin *z, const char *path, const char *data, int32_t version) must_check;
+int zk_admin_set_acl(struct zk_admin *z, const char *path) must_check; /* as zk_set_acl() */
 int zk_admin_multi(struct zk_admin *z, const struct zk_op *ops, size_t n) must_check;

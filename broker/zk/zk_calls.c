@@ -170,6 +170,13 @@ static int call_set(zhandle_t *zh, struct zk_req *q)
         return zoo_aset(zh, q->path, q->data, q->data ? (int)q->data_len : -1, q->version, on_stat, q);
 }
 
+static int call_set_acl(zhandle_t *zh, struct zk_req *q)
+{
+        struct ACL_vector acl = *zk_auth_acl(q->path);
+
+        return zoo_aset_acl(zh, q->path, q->version, &acl, on_void, q);
+}
+
 static int call_delete(zhandle_t *zh, struct zk_req *q)
 {
         return zoo_adelete(zh, q->path, q->version, on_void, q);
@@ -224,17 +231,12 @@ static int call_create_chroot(zhandle_t *zh, struct zk_req *q)
 }
 
 static int (*const calls[N_REQ_KINDS])(zhandle_t *zh, struct zk_req *q) = {
-        [REQ_GET] = call_get,
-        [REQ_EXISTS] = call_exists,
-        [REQ_CHILDREN] = call_children,
-        [REQ_CREATE] = call_create,
-        [REQ_SET] = call_set,
-        [REQ_DELETE] = call_delete,
-        [REQ_SYNC] = call_sync,
-        [REQ_MULTI] = call_multi,
-        [REQ_HEARTBEAT] = call_heartbeat,
-        [REQ_NUDGE] = call_exists,
-        [REQ_CHROOT] = call_create_chroot,
+        [REQ_GET] = call_get,           [REQ_EXISTS] = call_exists,
+        [REQ_CHILDREN] = call_children, [REQ_CREATE] = call_create,
+        [REQ_SET] = call_set,           [REQ_SET_ACL] = call_set_acl,
+        [REQ_DELETE] = call_delete,     [REQ_SYNC] = call_sync,
+        [REQ_MULTI] = call_multi,       [REQ_HEARTBEAT] = call_heartbeat,
+        [REQ_NUDGE] = call_exists,      [REQ_CHROOT] = call_create_chroot,
 };
 
 int zk_call(struct zk_req *q)

@@ -57,6 +57,7 @@ enum zk_req_kind {
         REQ_CHILDREN,
         REQ_CREATE,
         REQ_SET,
+        REQ_SET_ACL,
         REQ_DELETE,
         REQ_SYNC,
         REQ_MULTI,

@@ -147,6 +147,16 @@ int zk_set(struct zk *z, struct loop *loop, const char *path, const char *data, 
         return 0;
 }
 
+int zk_set_acl(struct zk *z, struct loop *loop, const char *path, zk_fn fn, void *userdata)
+{
+        struct zk_req *q;
+        int r = build(z, loop, REQ_SET_ACL, path, NULL, fn, userdata, &q);
+
+        if (r == 0)
+                zk_submit(q);
+        return r;
+}
+
 int zk_delete(struct zk *z, struct loop *loop, const char *path, int32_t version, zk_fn fn, void *userdata)
 {
         struct zk_req *q;

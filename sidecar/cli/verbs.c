@@ -20,6 +20,7 @@ const struct cli_verb *const cli_verbs[] = {
         &cli_verb_partitions,
         &cli_verb_configs,
         &cli_verb_groups,
+        &cli_verb_credentials,
         &cli_verb_users,
         &cli_verb_acls,
         &cli_verb_produce,

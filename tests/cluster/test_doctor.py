@@ -54,7 +54,8 @@ class Doctor(ClusterCase):
         self.start_sidecar()
         self.assertEqual(self.doctor(0), {"sidecar": "ok", "configuration": "ok", "hook": "warning", "timeouts": "ok",
                                           "identity": "ok", "controller": "ok", "rights": "ok", "racks": "warning",
-                                          "zookeeper": "warning"})
+                                          "zookeeper": "warning", "znode_access": "warning",
+                                          "listener_access": "warning"})
         r = self.cluster.client("drains", "--json", "--config", self.cluster.brokers[0].dir / "sidecar.yaml")
         self.assertEqual(json.loads(r.stdout)["drains"], [])
 

@@ -118,6 +118,9 @@ COVERAGE = {
     "sidecar/cli/topics/* sidecar/cli/*/log_dirs* sidecar/cli/*/reassign_list* sidecar/cli/*/cmd_cluster.c":
         cluster("on_call"),
     "sidecar/cli/groups/*": cluster("groups_cli"),
+    "sidecar/cli/protect/exposure* broker/zk/zk_protect*": cluster("exposure"),
+    "sidecar/cli/credentials/*": cluster("credentials"),
+    "broker/transport/* broker/server/listening*": cluster("certificate_renewal"),
     "sidecar/cli/security/*": cluster("authorization securing"),
     "sidecar/cli/roll/*":
         unit("cli/probe_core cli/roll_* fuzz/roll fuzz/kubeconfig") + cluster("kubeconfig racks roll"),

@@ -112,12 +112,13 @@ class Operations(HostsCase):
         self.restart_all()
         self.name_hosts()
         self.run_sections("Install", "First cluster")
-        self.assertEqual(set(self.doctors_warnings(1)), {"racks", "admin_token", "alerts"})
+        unsecured = {"listener_access", "znode_access"}
+        self.assertEqual(set(self.doctors_warnings(1)), {"racks", "admin_token", "alerts", *unsecured})
         for i in self.cluster.ids:
             self.sh(i, "mkdir -p /root && echo a-secret >/root/admin.token", check=True)
         self.run_sections("Stop, restart, reboot", "Complete the hosts' configuration", "Manual upgrade")
         for i in self.cluster.ids:
-            self.assertEqual(self.doctors_warnings(i), {})
+            self.assertEqual(set(self.doctors_warnings(i)), unsecured)
         self.run_sections("Runbooks")
 
     def test_the_packages_named_hold_every_library(self):

@@ -21,6 +21,7 @@ extern const struct cli_verb cli_verb_produce;
 extern const struct cli_verb cli_verb_consume;
 extern const struct cli_verb cli_verb_configs;
 extern const struct cli_verb cli_verb_groups;
+extern const struct cli_verb cli_verb_credentials;
 extern const struct cli_verb cli_verb_users;
 extern const struct cli_verb cli_verb_acls;
 extern const struct cli_verb cli_verb_reassign;

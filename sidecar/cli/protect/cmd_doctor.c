@@ -13,6 +13,7 @@
 #include "cli/common/target.h"
 #include "cli/common/verbs.h"
 #include "cli/protect/drop_in_core.h"
+#include "cli/protect/exposure.h"
 #include "cli/protect/findings_print.h"
 #include "cli/protect/install.h"
 #include "cli/protect/trial.h"
@@ -323,6 +324,9 @@ static int report(const struct options *o, struct session *s)
 
         if (s->wants_trial)
                 trial_judge(s->unit, s->trial, f);
+        /* Not in the sidecar, whose regular examinations would fill the brokers' logs with rejections. */
+        if (f->broker >= 0 && s->config.broker_kind == BROKER_STEPDOWN)
+                exposure_examine(&s->config, f);
         f->checked_real_ms = clock_real_ms();
         if (o->json) {
                 json_t *document = findings_to_json(f);

@@ -10,6 +10,7 @@
 #include "cli/security/security_ask.h"
 #include "security/users.h"
 #include "zk/zk_auth.h"
+#include "zk/zk_protect.h"
 
 #define ITERATIONS         8192
 #define PASSWORD_MAX_BYTES 1000
@@ -17,6 +18,7 @@
 struct options {
         struct cluster_options where;
         const char *user, *mechanism, *password_file;
+        bool protect_znodes;
         int32_t iterations;
 };
 
@@ -34,6 +36,8 @@ static const struct cli_option options[] = {
          "file whose first line is the password (default: standard input)", 0, 0},
         {"iterations", CLI_INT32, offsetof(struct options, iterations), "N",
          "SCRAM iterations for set (default 8192)", SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX},
+        {"protect-znodes", CLI_FLAG, offsetof(struct options, protect_znodes), NULL,
+         "with set, first restrict all znodes to ZooKeeper's password", 0, 0},
         CLUSTER_OPTIONS(struct options, where),
 };
 
@@ -208,6 +212,12 @@ static int run(const struct cli_verb *verb, int argc, char **argv)
         r = cluster_open(&c, verb->name, &o.where);
         if (r != CLI_OK)
                 return r;
+        /* Without a password, the new ACL would open every znode. */
+        if (o.protect_znodes && !(password && c.zk && *zk_auth_digest()))
+                return cli_usage(
+                        verb, "--protect-znodes needs set, --zookeeper and $STEPDOWN_ZOOKEEPER_DIGEST_FILE");
+        if (o.protect_znodes && (r = create_chroot(&c) ?: zk_protect_all(c.zk)) < 0)
+                return cluster_fail(&c, r);
         if (strcmp(argv[1], "list") == 0)
                 r = list(&c, o.user);
         else

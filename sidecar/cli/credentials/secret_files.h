@@ -1,0 +1,16 @@
+/* The files of `stepdown credentials` that are neither keys nor certificates. Main thread.
+ *
+ * Paths are relative to the working directory, and the files get mode 600. The functions return 1 if they
+ * have written @path, 0 if not, or -EINVAL with a reason. */
+#pragma once
+
+#include "base/reason.h"
+
+#define SHARED_DIR "cluster" /* what every broker gets */
+
+/* Writes @prefix and a random password, unless @path has one. */
+int secret_provide_password(const char *path, const char *prefix, struct reason *why) must_check;
+/* Writes the client settings of the user admin, unless @path exists. */
+int secret_provide_client(const char *path, struct reason *why) must_check;
+/* Makes @path a Kubernetes Secret with the files of SHARED_DIR. @namespace is a valid name. */
+int secret_provide_manifest(const char *path, const char *namespace, struct reason *why) must_check;

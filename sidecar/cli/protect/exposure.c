@@ -1,0 +1,110 @@
+#include "cli/protect/exposure.h"
+
+#include <string.h>
+
+#include "client/listener_probe.h"
+#include "driver/query.h"
+#include "zk/zk_admin.h"
+#include "zk/znode.h"
+
+#define TIMEOUT_MS 5000
+#define ZNODES     "znode_access"
+#define LISTENERS  "listener_access"
+
+/* ZooKeeper checks a creation's rights before it reaches the repetition, which always undoes the whole
+ * transaction. -EEXIST therefore means that a creation is permitted. */
+static int try_creation(struct zk_admin *z, const char *parent)
+{
+        char path[ZNODE_PATH_SIZE];
+        const struct zk_op twice[] = {{.type = ZK_OP_CREATE, .path = path},
+                                      {.type = ZK_OP_CREATE, .path = path}};
+
+        (void)snprintf(path, sizeof(path), "%s/stepdown-doctor", parent);
+        return zk_admin_multi(z, twice, ARRAY_SIZE(twice));
+}
+
+static void examine_znodes(struct zk_admin *z, struct findings *f)
+{
+        static const char *const parents[] = {
+                "", ZNODE_DELETE_TOPICS, ZNODE_TOPICS, ZNODE_BROKER_IDS, ZNODE_CONFIG_TOPICS, ZNODE_USERS};
+
+        findings_add(f, ZNODES, FINDING_OK, "", "ZooKeeper rejects changes without a password");
+        for (size_t i = 0; i < ARRAY_SIZE(parents); i++) {
+                int r = try_creation(z, parents[i]);
+
+                if (r == -EPERM || r == -ENOENT)
+                        continue;
+                if (r == -EEXIST)
+                        findings_add(f, ZNODES, FINDING_WARNING,
+                                     "set zookeeper.digest.file and zookeeper.set.acl, and protect the "
+                                     "existing znodes",
+                                     "a client without a password can change the znodes below %s/",
+                                     parents[i]);
+                else
+                        findings_add(f, ZNODES, FINDING_UNKNOWN, "", "%s", zk_admin_error(z));
+                return;
+        }
+}
+
+static void examine_listeners(const struct znode_broker *b, struct findings *f)
+{
+        struct reason doubt = {""};
+
+        for (const struct znode_endpoint *e = b->endpoints; e < b->endpoints + b->n_endpoints; e++) {
+                int r = listener_serves_anyone(e->host, e->port, strstr(e->protocol, "SSL"));
+
+                if (r > 0) {
+                        findings_add(f, LISTENERS, FINDING_WARNING,
+                                     "enable SASL on it, or require client certificates",
+                                     "listener %s serves a client without credentials", e->listener);
+                        return;
+                }
+                if (r < 0)
+                        reason_format(&doubt, "cannot test listener %s at %s:%u: %s", e->listener, e->host,
+                                      e->port, strerrordesc_np(-r));
+        }
+        if (doubt.text[0])
+                findings_add(f, LISTENERS, FINDING_UNKNOWN, "", "%s", doubt.text);
+        else
+                findings_add(f, LISTENERS, FINDING_OK, "",
+                             "every listener rejects a client without credentials");
+}
+
+static void examine_registration(struct zk_admin *z, struct findings *f)
+{
+        cleanup_with(znode_broker_done) struct znode_broker broker = {0};
+        cleanup_with(arena_donep) struct arena a = {0};
+        char path[ZNODE_PATH_SIZE];
+        struct zk_value value;
+
+        znode_path_broker(f->broker, path);
+        if (zk_admin_get(z, path, &a, &value) < 0 || znode_broker_decode(value.data, value.len, &broker) < 0)
+                findings_add(f, LISTENERS, FINDING_UNKNOWN, "",
+                             "cannot read the broker's listeners in the znode %s", path);
+        else
+                examine_listeners(&broker, f);
+}
+
+static void on_cluster(const struct controller_result *reply, void *userdata)
+{
+        if (reply->doc && reply->doc->cluster.zookeeper_connect)
+                *(char **)userdata = strdup(reply->doc->cluster.zookeeper_connect);
+}
+
+void exposure_examine(const struct sidecar_config *config, struct findings *f)
+{
+        char error[ZK_ADMIN_TEXT_SIZE] = "no controller reports zookeeper.connect";
+        const struct driver_config driver = sidecar_config_driver(config);
+        const struct driver_request request = {.op = DRIVER_CLUSTER, .broker = f->broker};
+        cleanup_with(zk_admin_closep) struct zk_admin *z = NULL;
+        cleanup_with(freep) char *connect = NULL;
+
+        if (query_run(&driver, &request, (struct query_policy){0}, on_cluster, &connect) < 0 || !connect ||
+            zk_admin_open(connect, TIMEOUT_MS, &z, error) < 0) {
+                findings_add(f, ZNODES, FINDING_UNKNOWN, "", "%s", error);
+                findings_add(f, LISTENERS, FINDING_UNKNOWN, "", "%s", error);
+                return;
+        }
+        examine_znodes(z, f);
+        examine_registration(z, f);
+}
