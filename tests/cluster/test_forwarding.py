@@ -64,7 +64,8 @@ class Forwarding(Case):
         self.assertEqual(self.produce(k.batch([b"first"]))["error"], NOT_LEADER)
         time.sleep(0.1)  # long enough for a retry
         self.assertEqual(self.produce(k.batch([b"second"]))["error"], NOT_LEADER)
-        self.assertEqual(self.produce(k.batch([b"first"], timestamp=2000))["base_offset"], 0)
+        retry = k.batch(records=k.record(b"first", timestamp_delta=500), timestamp=2000, max_timestamp=2500)
+        self.assertEqual(self.produce(retry)["base_offset"], 0)
         self.assertEqual(self.produce(k.batch([b"second"]))["base_offset"], 1)
         self.assertEqual(self.produce(k.batch([b"third"]))["base_offset"], 2)
         with Link(self.cluster[1], 60) as neighbour:  # the same host and client ID
@@ -172,9 +173,11 @@ class Leaving(Case):
         for software in ("kgo", *OTHER_LIBRARIES):
             with Link(self.cluster[3], 60).introduce(software) as link:
                 self.assertEqual(broker in link.metadata([self.topic])["brokers"], software != "kgo", software)
-        with Link(self.cluster[3], 60) as kafkajs:
-            kafkajs.ask(18, 2, b"")
-            self.assertNotIn(broker, kafkajs.metadata([self.topic], version=6)["brokers"])
+        for handshakes, is_kafkajs in (([2], True), ([], True), ([0], False)):
+            with Link(self.cluster[3], 60) as link:
+                for version in handshakes:
+                    link.ask(18, version, b"")
+                self.assertEqual(broker not in link.metadata([self.topic], version=6)["brokers"], is_kafkajs)
         self.doCleanups()
         c.wait_for("it is listed again", lambda: self.listed([self.topic], broker))
 

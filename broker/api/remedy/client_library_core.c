@@ -35,6 +35,9 @@ enum client_library client_library_inferred(const struct client_traits *t)
                 return CLIENT_SARAMA;
         if (strcmp(t->client_id, "rdkafka") == 0)
                 return CLIENT_RDKAFKA;
-        /* Applications of kafkajs usually set a client ID, but these are the latest versions that it has. */
-        return t->handshake_version == 2 && t->metadata_version == 6 ? CLIENT_KAFKAJS : CLIENT_UNNAMED;
+        /* Applications of kafkajs usually set a client ID, but these are the latest versions that it has.
+         * It sends ApiVersions only to its first broker. */
+        return (t->handshake_version == 2 || t->handshake_version == NO_HANDSHAKE) && t->metadata_version == 6
+                       ? CLIENT_KAFKAJS
+                       : CLIENT_UNNAMED;
 }

@@ -18,9 +18,11 @@ enum client_library {
 /* From the software name and version in ApiVersions 3 and later (KIP-511). */
 enum client_library client_library_named(struct wire_str software, struct wire_str version);
 
+#define NO_HANDSHAKE ((int16_t)-1)
+
 struct client_traits {
         const char *client_id;
-        int16_t handshake_version; /* of its ApiVersions request, or 0 */
+        int16_t handshake_version; /* of its ApiVersions request, or NO_HANDSHAKE */
         int16_t metadata_version;  /* of the current request; 0 for any other API */
 };
 

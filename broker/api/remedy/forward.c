@@ -4,12 +4,12 @@
 
 #include "api/remedy/forward_core.h"
 #include "api/remedy/relay.h"
+#include "api/remedy/remedy.h"
 #include "api/session.h"
 #include "base/clock.h"
-#include "wire/crc32c.h"
-#include "api/remedy/remedy.h"
 #include "group/call.h"
 #include "replica/replica_manager.h"
+#include "wire/crc32c.h"
 #include "wire/heartbeat.h"
 #include "wire/offset_commit.h"
 #include "wire/produce.h"
@@ -135,14 +135,17 @@ struct forwarded_batch {
 
 static enum relay_verdict on_batch_response(struct relay_call *c, const void *response)
 {
-        struct produce_response_partition *out = container_of(c, struct forwarded_batch, call)->out;
+        const struct forwarded_batch *b = container_of(c, struct forwarded_batch, call);
+        struct produce_response_partition *out = b->out;
         const struct produce_response *res = response;
         const struct produce_response_partition *got;
 
         if (res->responses.n != 1 || res->responses.items[0].partition_responses.n != 1)
                 return RELAY_DONE;
         got = res->responses.items[0].partition_responses.items;
-        if (got->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER)
+        /* That leader may have stored the batch before it was replaced. Only the producer may decide to risk
+         * a duplicate, unless it gets no response and would lose the batch. */
+        if (got->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER && b->all->request->silent)
                 return RELAY_RETRY;
         if (got->error_code != KAFKA_NONE)
                 return RELAY_DONE;
@@ -173,19 +176,35 @@ static void on_batch_end(struct relay_call *c)
         f->done(f->request, f->response);
 }
 
+/* It leaves out the timestamps as far as possible, because kafka-go renews them in a retry. */
+static uint32_t fingerprint(const struct record_batch *b)
+{
+        struct record_iter it = record_iter(b);
+        uint32_t crc = (uint32_t)b->n_records;
+        struct record record;
+
+        if (b->attributes & RECORD_ATTR_CODEC_MASK)
+                return crc32c(crc, it.pos, (size_t)(it.end - it.pos));
+        while (record_iter_next(&it, &record) > 0) {
+                if (record.key.len > 0)
+                        crc = crc32c(crc, record.key.data, (size_t)record.key.len);
+                if (record.value.len > 0)
+                        crc = crc32c(crc, record.value.data, (size_t)record.value.len);
+                crc = crc32c(crc, record.headers, record.headers_len);
+        }
+        return crc;
+}
+
 /* Forwarding begins with a batch that was rejected, because a new one would overtake that. The connection's
  * later batches follow it. */
 static bool is_in_order(struct api_request *r, struct wire_str topic, int32_t partition,
                         const struct record_batch *b)
 {
         const struct attempt_key begun = {ATTEMPT_FORWARDED, r->net->peer, topic, partition, 0};
-        /* Without the header, to which kafka-go gives new timestamps in a retry. */
-        uint32_t records =
-                crc32c(0, b->data + RECORD_BATCH_HEADER_BYTES, b->size - RECORD_BATCH_HEADER_BYTES);
         int64_t now_ms = clock_mono_ms();
 
         if (!attempts_take(&r->api->attempts, &begun, 0, now_ms) &&
-            !insists(r, (struct attempt_key){ATTEMPT_BATCH, NULL, topic, partition, records}))
+            !insists(r, (struct attempt_key){ATTEMPT_BATCH, NULL, topic, partition, fingerprint(b)}))
                 return false;
         (void)attempts_add(&r->api->attempts, &begun, now_ms); /* without room, each batch is rejected once */
         return true;

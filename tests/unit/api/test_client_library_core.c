@@ -39,9 +39,10 @@ static void a_client_without_a_name_is_known_only_by_its_defaults(void **state)
                 struct client_traits traits;
                 enum client_library library;
         } rows[] = {
-                {{"sarama", 0, 5}, CLIENT_SARAMA},  {{"rdkafka", 0, 2}, CLIENT_RDKAFKA},
-                {{"orders", 2, 6}, CLIENT_KAFKAJS}, {{"orders", 2, 8}, CLIENT_UNNAMED},
-                {{"orders", 0, 6}, CLIENT_UNNAMED}, {{"sarama-test", 0, 0}, CLIENT_UNNAMED},
+                {{"sarama", 0, 5}, CLIENT_SARAMA},       {{"rdkafka", 0, 2}, CLIENT_RDKAFKA},
+                {{"orders", 2, 6}, CLIENT_KAFKAJS},      {{"orders", NO_HANDSHAKE, 6}, CLIENT_KAFKAJS},
+                {{"orders", 2, 8}, CLIENT_UNNAMED},      {{"orders", 0, 6}, CLIENT_UNNAMED},
+                {{"sarama-test", 0, 0}, CLIENT_UNNAMED},
         };
 
         (void)state;
