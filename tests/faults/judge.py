@@ -344,6 +344,14 @@ def endless_waits(h: History) -> Iterator[Finding]:
                 yield Finding("endless-wait", f"`{wait.name}` on broker {wait.broker} waits without a cause")
 
 
+def begins_in_staged_outage(h: History, stop: Stop) -> bool:
+    """All its replicated partitions are offline already, because the test keeps their whole ISRs down."""
+    hosted = [p for view in [v for v in h.views if v.time <= stop.began][-1:] for p in view.partitions.values()
+              if stop.broker in p.replicas and len(p.replicas) > 1]
+    absent = brokers_at(h.absences, stop.began) & brokers_at(h.absences, stop.ended)
+    return bool(hosted) and all(p.leader == NO_LEADER and set(p.isr) <= absent for p in hosted)
+
+
 def has_staged_reason(h: History, stop: Stop) -> bool:
     """Whether the test has done something that this stop could not wait out."""
     began = min(stop.began, stop.drain_began) - STALL_S
@@ -352,7 +360,7 @@ def has_staged_reason(h: History, stop: Stop) -> bool:
         others = [s for s in h.absences + h.drains if s.broker != stop.broker]
         return not h.is_healthy and bool(during(h.failures + h.slowdowns + others, began, stop.ended))
     # The way out of one stop also takes the drain slot from another.
-    if any(began <= s.forced <= stop.ended for s in h.stops):
+    if any(began <= s.forced <= stop.ended for s in h.stops) or begins_in_staged_outage(h, stop):
         return True
     # A stop that continues a drain also reports what a failure has cost that drain.
     started = max((a.ended for a in h.absences if a.broker == stop.broker and a.ended <= stop.began), default=-math.inf)

@@ -235,6 +235,12 @@ class Results(Case):
         self.expect(stops=stops, failures=[Span(1, 12, 14)])
         self.expect(stops=stops, failures=[Span(1, 1, 2)], commands=[Command(1, 0, 3, "drain", 0)])
 
+    def test_a_stop_need_not_wait_out_an_outage_that_was_staged_before_it(self):
+        for time, isr, waits in ((9, (3,), False), (11, (3,), True), (9, (2, 3), True)):
+            h = History(stops=[stop(unprotected(), forced=math.inf)], absences=[Span(3, 0)],
+                        views=[view(time, NO_LEADER, isr)])
+            self.assertEqual("needless-risk" in [finding.rule for finding in judge(h)], waits)
+
     def test_sigterm_and_a_shutdown_need_something_to_wait_for(self):
         for has_hook, shutdowns in ((False, []), (True, [Span(None, 3)])):
             stops = [stop(unprotected(), forced=math.inf, has_hook=has_hook)]
