@@ -87,6 +87,33 @@ class Chart(unittest.TestCase):
             cluster_wide = d["kind"].startswith(("Cluster", "Validating"))
             self.assertEqual(d["metadata"].get("namespace"), None if cluster_wide else "prod", d["kind"])
 
+    def test_one_secret_implies_all_security_and_other_values_override_their_parts(self):
+        def settings_and_secrets(**values):
+            pod = self.pod({"security": {"secretName": "all"}, "tls": {}, "sasl": {}, **values})
+            return (yaml.safe_load(pod["metadata"]["annotations"]["stepdown/broker.yaml"]),
+                    {v["name"]: v.get("secret") for v in pod["spec"]["volumes"]})
+
+        settings, secrets = settings_and_secrets()
+        self.assertEqual((settings["super.users"], settings["zookeeper.set.acl"]), ("User:broker;User:admin", True))
+        self.assertEqual({secrets[name]["secretName"] for name in ("tls", "admin-token", "zookeeper-digest")}, {"all"})
+        self.assertEqual([item["key"] for item in secrets["users"]["items"]], ["broker", "admin"])
+        settings, secrets = settings_and_secrets(
+            sasl={"secretName": "users"}, tls={"issuerRef": {"name": "ca"}},
+            config={"super.users": "User:broker2", "zookeeper.set.acl": False})
+        self.assertEqual((settings["super.users"], settings["zookeeper.set.acl"]), ("User:broker2;User:broker", False))
+        self.assertEqual((secrets["users"], secrets["tls"]["secretName"]), ({"secretName": "users"}, "stepdown-tls"))
+
+    def test_the_root_of_a_shared_ensemble_stays_open(self):
+        for connect, closes in (("zk:2181", False), ("zk:2181/", False), ("zk:2181/kafka", True), ("", True)):
+            pod = self.pod({"security": {"secretName": "all"}, "zookeeper": {"connect": connect, "image": "zk"}})
+            self.assertEqual("CLOSES_ZNODES" in str(pod["spec"]["initContainers"][1]["env"]), closes, connect)
+
+    def test_min_nodes_applies_to_the_brokers_and_to_zookeeper(self):
+        for nodes, expected in ((None, None), (1, None), (3, 3)):
+            sets = [d for d in self.render(EVERYTHING | {"minNodes": nodes}) if d["kind"] == "StatefulSet"]
+            spreads = [d["spec"]["template"]["spec"]["topologySpreadConstraints"][0] for d in sets]
+            self.assertEqual([spread.get("minDomains") for spread in spreads], [expected] * 2)
+
     def test_the_budget_allows_concurrent_stops_only_behind_the_gate(self):
         for gate, budget in ((True, 3), (False, 1)):
             values = {"config": {"drain.slot.max.unavailable": 3}, "evictionGate": {"enabled": gate}}

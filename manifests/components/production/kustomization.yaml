@@ -21,3 +21,7 @@ patches:
                     valueFrom: {resourceFieldRef: {resource: limits.memory}}
                 resources:
                   limits: {memory: 2Gi}
+  # During a drain, a broker waits for its node rather than join another broker.
+  - target: {kind: StatefulSet, name: stepdown}
+    patch: |
+      - {op: add, path: /spec/template/spec/topologySpreadConstraints/0/minDomains, value: 3}

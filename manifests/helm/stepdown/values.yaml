@@ -6,6 +6,15 @@ imagePullSecrets: []  # [{name: registry}]
 
 replicas: 3
 
+# While fewer nodes can take them, as during a drain, a broker or ZooKeeper server waits rather than join another one.
+# Unset: 3 if Helm sees that many usable nodes, and otherwise 1. With `helm template`, set it yourself.
+minNodes: null
+
+security:
+  # The Secret that `stepdown credentials --namespace` writes. It enables TLS, SCRAM, ACLs, the admin token and closed
+  # znodes. The values tls, sasl, admin, zookeeper.secretName and config override their parts.
+  secretName: ""
+
 commonLabels: {}  # of every object and pod, but not of the claims
 serviceAccount:
   annotations: {}  # of the brokers' account and of the Jobs'
@@ -106,6 +115,8 @@ tls:
   # A Secret with tls.crt, tls.key and ca.crt; enables TLS on the Kafka listeners. The certificate must cover
   # *.stepdown-brokers.NAMESPACE.svc, the bootstrap name that clients use, and *.DOMAIN of the external listener.
   secretName: ""
+  # Have cert-manager fill that Secret, such as {name: my-ca, kind: ClusterIssuer}. The issuer must supply ca.crt.
+  issuerRef: {}
 
 sasl:
   # A Secret whose keys are user names and whose values are passwords; enables SCRAM on the Kafka listeners. The brokers
@@ -115,6 +126,7 @@ sasl:
 external:
   # Enables a listener on port 9094 with one Service per broker. Broker N advertises stepdown-N.DOMAIN:9094.
   domain: ""
+  tlsSecretName: ""  # a Secret with another tls.crt and tls.key for this listener
   # LoadBalancer, ClusterIP or NodePort. NodePort enables the listener even without a domain: broker N then advertises
   # its node's IPv4 address. Its port is firstNodePort + N.
   serviceType: LoadBalancer

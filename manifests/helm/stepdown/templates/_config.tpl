@@ -22,6 +22,10 @@
 {{- if .Values.zookeeper.secretName }}
 {{- $_ := set $broker "zookeeper.digest.file" "/etc/stepdown-zookeeper/digest" }}
 {{- end }}
+{{- if .Values.external.tlsSecretName }}
+{{- $_ := set $broker "listener.name.external.ssl.certificate.location" "/etc/stepdown-external-tls/tls.crt" }}
+{{- $_ := set $broker "listener.name.external.ssl.key.location" "/etc/stepdown-external-tls/tls.key" }}
+{{- end }}
 broker.yaml: |
   {{- mergeOverwrite $broker .Values.config | toYaml | nindent 2 }}
 sidecar.yaml: |
@@ -67,6 +71,9 @@ stepdown/{{ $name }}: {{ toJson $text }}
     secretName: {{ quote . }}
     items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}, {key: ca.crt, path: ca.crt}]
 {{- end }}
+{{- with .Values.external.tlsSecretName }}
+- {name: external-tls, secret: {secretName: {{ quote . }}, items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}]}}
+{{- end }}
 {{- with (.Values.admin).secretName }}
 - {name: admin-token, secret: {secretName: {{ quote . }}, items: [{key: token, path: token}]}}
 {{- end }}
@@ -82,7 +89,7 @@ stepdown/{{ $name }}: {{ toJson $text }}
 {{- define "stepdown.references" -}}
 {{- $values := .Values }}
 {{- list $values.tls.secretName $values.sasl.secretName ($values.admin).secretName $values.zookeeper.secretName $values.extraVolumes
-  $values.extraEnv $values.imagePullSecrets $values.priorityClassName | compact | toJson | sha256sum | trunc 16 }}
+  $values.extraEnv $values.imagePullSecrets $values.priorityClassName $values.external.tlsSecretName | compact | toJson | sha256sum | trunc 16 }}
 {{- end }}
 
 {{- define "stepdown.sidecarMounts" -}}
@@ -99,6 +106,9 @@ stepdown/{{ $name }}: {{ toJson $text }}
 {{ include "stepdown.sidecarMounts" . }}
 {{- if .Values.tls.secretName }}
 - {name: tls, mountPath: /etc/stepdown-tls, readOnly: true}
+{{- end }}
+{{- if .Values.external.tlsSecretName }}
+- {name: external-tls, mountPath: /etc/stepdown-external-tls, readOnly: true}
 {{- end }}
 {{- if .Values.zookeeper.secretName }}
 - {name: zookeeper-digest, mountPath: /etc/stepdown-zookeeper, readOnly: true}

@@ -124,13 +124,65 @@ affinity: {nodeAffinity: {{ toJson . }}}
 {{- end }}
 {{- end }}
 
-{{/* Takes the `values` of the brokers or of ZooKeeper, their `labels` as YAML, and the `root`. */}}
+{{/* How many nodes can certainly run the pods. This and the next take the same as stepdown.placement. */}}
+{{- define "stepdown.usableNodes" -}}
+{{- $count := 0 }}
+{{- $tolerated := list }}
+{{- range .values.tolerations }}
+{{- $tolerated = append $tolerated (list .key (.value | default "")) }}
+{{- end }}
+{{- range $node := (lookup "v1" "Node" "" "").items }}
+{{- $usable := not ($.values.affinity).nodeAffinity }}
+{{- range $node.spec.taints }}
+{{- $usable = and $usable (or (eq .effect "PreferNoSchedule") (has (list .key (.value | default "")) $tolerated)) }}
+{{- end }}
+{{- range $key, $value := $.values.nodeSelector }}
+{{- $usable = and $usable (eq (dig "labels" $key " " $node.metadata) $value) }}
+{{- end }}
+{{- $count = add $count (ternary 1 0 $usable) }}
+{{- end }}
+{{- $count }}
+{{- end }}
+
+{{/* Three nodes if there is proof that the pods have them. The scheduler cannot tell a cordoned node from a reserved one. */}}
+{{- define "stepdown.minNodes" -}}
+{{- $live := lookup "apps/v1" "StatefulSet" .root.Release.Namespace .name }}
+{{- $hosts := dict }}
+{{- range (lookup "v1" "Pod" .root.Release.Namespace "").items }}
+{{- if and .spec.nodeName (regexMatch (printf "^%s-[0-9]+$" $.name) .metadata.name) }}
+{{- $_ := set $hosts .spec.nodeName true }}
+{{- end }}
+{{- end }}
+{{- $nodes := len $hosts }}
+{{- range dig "spec" "template" "spec" "topologySpreadConstraints" list $live }}
+{{- if eq .topologyKey "kubernetes.io/hostname" }}
+{{- $nodes = max $nodes (.minDomains | default 0) }}
+{{- end }}
+{{- end }}
+{{- /* A lookup without permission fails the release. Only the gate needs rights beyond the namespace anyway. */}}
+{{- if and .root.Release.IsInstall .root.Values.evictionGate.enabled (not .root.Values.minNodes) }}
+{{- $nodes = include "stepdown.usableNodes" . | atoi }}
+{{- end }}
+{{- .root.Values.minNodes | default (ternary 3 1 (ge (int $nodes) 3)) }}
+{{- end }}
+
+{{/* Takes a StatefulSet's `name`, its `values`, its pods' `labels` as YAML, and the `root`. */}}
 {{- define "stepdown.placement" -}}
 {{- $spread := list
   (dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "DoNotSchedule" "nodeTaintsPolicy" "Honor")
   (dict "maxSkew" 1 "topologyKey" "topology.kubernetes.io/zone" "whenUnsatisfiable" "ScheduleAnyway") }}
 {{- if kindIs "slice" .values.topologySpreadConstraints }}
 {{- $spread = deepCopy .values.topologySpreadConstraints }}
+{{- else }}
+{{- /* A pod is rendered several times, and the cluster may change meanwhile. */}}
+{{- $memo := print "minNodes/" .name }}
+{{- if not (hasKey .root.Release $memo) }}
+{{- $_ := set .root.Release $memo (include "stepdown.minNodes" . | atoi) }}
+{{- end }}
+{{- $nodes := get .root.Release $memo }}
+{{- if gt $nodes 1 }}
+{{- $_ := set (first $spread) "minDomains" $nodes }}
+{{- end }}
 {{- end }}
 {{- range $spread }}
 {{- $_ := set . "labelSelector" (.labelSelector | default (dict "matchLabels" (fromYaml $.labels))) }}

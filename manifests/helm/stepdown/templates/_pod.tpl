@@ -28,7 +28,7 @@ spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
   securityContext: {{- include "stepdown.podSecurity" . | nindent 4 }}
-  {{- include "stepdown.placement" (dict "values" .Values "labels" $labels "root" .) | nindent 2 }}
+  {{- include "stepdown.placement" (dict "name" "stepdown" "values" .Values "labels" $labels "root" .) | nindent 2 }}
   initContainers:
     {{- if .Values.racks.nodeLabel }}
     {{- /* The downward API does not expose a node's labels. */}}
@@ -66,6 +66,9 @@ spec:
       env:
         - {name: ZOOKEEPER, value: {{ include "stepdown.zookeeperConnect" $ | quote }}}
         - {name: TOKEN_SECRET, value: {{ quote $tokenSecret }}}
+        {{- if include "stepdown.closesZnodes" $ }}
+        - {name: CLOSES_ZNODES, value: "true"}
+        {{- end }}
         - {name: EVENTS, value: {{ quote $.Values.events }}}
         - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
         - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
@@ -216,6 +219,12 @@ spec:
     - {name: in-use, secret: {secretName: stepdown-in-use, optional: true}}
     {{- end }}
     {{- with .Values.sasl.secretName }}
-    - {name: users, secret: {secretName: {{ quote . }}}}
+    - name: users
+      secret:
+        secretName: {{ quote . }}
+        {{- /* Every file becomes a user, and the first line of a certificate is no secret. */}}
+        {{- if eq . (($.Values.security).secretName | default "") }}
+        items: [{key: broker, path: broker}, {key: admin, path: admin}]
+        {{- end }}
     {{- end }}
 {{- end }}

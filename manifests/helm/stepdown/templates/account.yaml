@@ -1,3 +1,4 @@
+{{- include "stepdown.imply" . -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -31,6 +32,9 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: stepdown-in-use
+  annotations:  # the volumes outlast the release, and their znodes need this digest
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Delete=false
   namespace: {{ quote $.Release.Namespace }}
   {{- include "stepdown.commonLabels" $ }}
 {{- end }}

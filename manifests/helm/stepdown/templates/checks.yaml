@@ -1,9 +1,14 @@
+{{- include "stepdown.imply" . -}}
 {{- /* Mistakes that the schema cannot explain. This file renders no object. */}}
 {{- if not .Values.image }}
 {{- fail "image is not set: build manifests/Containerfile, push it, and pass --set image=REGISTRY/stepdown:TAG" }}
 {{- end }}
 {{- if not (or .Values.zookeeper.connect .Values.zookeeper.image) }}
 {{- fail "no ZooKeeper: set zookeeper.image to run an ensemble in this release, or zookeeper.connect to use an existing one" }}
+{{- end }}
+
+{{- if and .Values.external.tlsSecretName (not (and .Values.tls.secretName (include "stepdown.externalAddress" .))) }}
+{{- fail "external.tlsSecretName needs an external listener with TLS: set external.domain, and security.secretName or tls.secretName" }}
 {{- end }}
 
 {{- $managed := dict
@@ -53,7 +58,11 @@
 {{- end }}
 {{- end }}
 
-{{- /* The same goes for the secrets with which they log in to each other. Adding an admin token is safe. */}}
+{{- if and (include "stepdown.closesZnodes" $) $replicas (not (contains `"name":"CLOSES_ZNODES"` (toJson $pod.spec.initContainers))) }}
+{{- fail "security.secretName can close the existing znodes only while no broker runs: upgrade with replicas=0 first" }}
+{{- end }}
+
+{{- /* Brokers must also share the secrets with which they log in to each other. Adding an admin token is safe. */}}
 {{- range $volume := $pod.spec.volumes }}
 {{- $oldName := dig "secret" "secretName" "" $volume }}
 {{- with get $shared $volume.name }}
@@ -72,11 +81,17 @@
 {{- end }}
 {{- end }}
 
-{{- range dig "spec" "volumeClaimTemplates" list $live }}
+{{- $sizes := dict "stepdown" (list "storage.size" .Values.storage.size) }}
+{{- if not .Values.zookeeper.connect }}
+{{- $_ := set $sizes "stepdown-zookeeper" (list "zookeeper.storage.size" .Values.zookeeper.storage.size) }}
+{{- end }}
+{{- range $name, $value := $sizes }}
+{{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" $.Release.Namespace $name) }}
 {{- $size := toString .spec.resources.requests.storage }}
 {{- /* The API server stores 1024Gi as 1Ti, so only sizes in the same unit are compared. */}}
-{{- $sameUnit := eq (regexFind "[A-Za-z]+" $size) (regexFind "[A-Za-z]+" $.Values.storage.size) }}
-{{- if and $sameUnit (ne (float64 (regexFind "[0-9.]+" $size)) (float64 (regexFind "[0-9.]+" $.Values.storage.size))) }}
-{{- fail (printf "Kubernetes cannot change storage.size from %s: resize the claims, run `kubectl -n %s delete statefulset stepdown --cascade=orphan`, and upgrade again; see \"Larger volumes\" in docs/operating/kubernetes-upgrades.md" $size $.Release.Namespace) }}
+{{- $sameUnit := eq (regexFind "[A-Za-z]+" $size) (regexFind "[A-Za-z]+" (last $value)) }}
+{{- if and $sameUnit (ne (float64 (regexFind "[0-9.]+" $size)) (float64 (regexFind "[0-9.]+" (last $value)))) }}
+{{- fail (printf "Kubernetes cannot change %s from %s: resize the claims, run `kubectl -n %s delete statefulset %s --cascade=orphan`, and upgrade again; see \"Larger volumes\" in docs/operating/kubernetes-upgrades.md" (first $value) $size $.Release.Namespace $name) }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "stepdown.imply" . -}}
 {{- /* Only pods of chart 0.4 and earlier read this ConfigMap. While one exists, it keeps their settings. */}}
 {{- $data := include "stepdown.files" . | fromYaml }}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace "stepdown" }}

@@ -1,3 +1,4 @@
+{{- include "stepdown.imply" . -}}
 {{- $labels := include "stepdown.brokerLabels" . }}
 apiVersion: apps/v1
 kind: StatefulSet

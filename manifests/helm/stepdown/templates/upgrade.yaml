@@ -1,3 +1,4 @@
+{{- include "stepdown.imply" . -}}
 {{- /* The account exists even without a roll, because its age tells whether the release began with it. */}}
 apiVersion: v1
 kind: ServiceAccount

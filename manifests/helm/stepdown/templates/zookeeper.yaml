@@ -60,7 +60,7 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext: {{- include "stepdown.podSecurity" . | nindent 8 }}
-      {{- include "stepdown.placement" (dict "values" $zookeeper "labels" $labels "root" .) | nindent 6 }}
+      {{- include "stepdown.placement" (dict "name" "stepdown-zookeeper" "values" $zookeeper "labels" $labels "root" .) | nindent 6 }}
       containers:
         - name: zookeeper
           image: {{ quote $zookeeper.image }}
@@ -97,7 +97,7 @@ spec:
     matchLabels: {{- $labels | nindent 6 }}
 {{- if .Values.networkPolicy.enabled }}
 ---
-# ZooKeeper has no authentication here, and holds the users and ACLs.
+# ZooKeeper holds the users and ACLs, and its servers do not authenticate each other.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
