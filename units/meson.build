@@ -27,6 +27,7 @@ install_data('dropins/sidecar-user.conf', install_dir: dropin_dir)
 
 # Ansible looks for roles there by default.
 install_subdir('ansible/roles', install_dir: get_option('prefix') / get_option('datadir') / 'ansible')
+install_data('ansible/stepdown-cluster.yml', install_dir: get_option('prefix') / get_option('datadir') / 'ansible')
 
 # `journalctl --update-catalog` reads it; then `journalctl -x` explains our events.
 install_data('stepdown.catalog', install_dir: get_option('prefix') / 'lib' / 'systemd' / 'catalog')

@@ -1,4 +1,4 @@
-"""The ensemble, tunnel and backup of docs/operating/zookeeper.md, from the page's own code blocks."""
+"""The ensemble, tunnel and backup of docs/operating/zookeeper.md, from its code blocks and the shipped files."""
 
 import os
 import re
@@ -15,11 +15,13 @@ from zk_client import ZooKeeperClient, ZooKeeperError
 
 SERVERS = (1, 2, 3)
 PAGE = (c.ROOT / "docs/operating/zookeeper.md").read_text()
-CLASSPATH = re.search(r'CLASSPATH="(.*)"', PAGE)[1] + ":/usr/share/java/slf4j-simple.jar"
+FILES = c.ROOT / "units/ansible/roles/stepdown_cluster/files"
+CLASSPATH = re.search(r"CLASSPATH=(.*)", (FILES / "zookeeper.service").read_text())[1]
 
 
-def block(language, replacements):
-    text = re.search(rf"(?s)```{language}\n(.*?)```", PAGE)[1]
+def block(source, replacements):
+    """@source: a shipped file, or the language of a code block."""
+    text = (FILES / source).read_text() if "." in source else re.search(rf"(?s)```{source}\n(.*?)```", PAGE)[1]
     return re.sub("|".join(map(re.escape, replacements)), lambda m: str(replacements[m[0]]), text)
 
 
@@ -46,7 +48,7 @@ class TunnelledCluster(c.Cluster):
         local = {f"1218{n}": ports[n] for n in SERVERS}
         remote = {f"zk{n}:2281": f"127.0.0.1:{self.secure_ports[n]}" for n in SERVERS}
         config = self.dir / f"{name}.conf"
-        config.write_text(block("ini", (changes or {}) | local | remote | {"/etc/stunnel": self.dir}))
+        config.write_text(block("tunnel.conf", (changes or {}) | local | remote | {"/etc/stunnel": self.dir}))
         self.spawn(name, "stunnel4", config)
         return block("yaml", local).split()[1]
 
@@ -60,7 +62,7 @@ class TunnelledCluster(c.Cluster):
             home = self.dir / f"zk{n}"
             home.mkdir()
             (home / "myid").write_text(str(n))
-            (home / "zoo.cfg").write_text(block("properties", peers | {
+            (home / "zoo.cfg").write_text(block("zoo.cfg", peers | {
                 "/var/lib/zookeeper": home, "/etc/zookeeper/server.pem": self.identity(ca, f"zk{n}"),
                 "/etc/zookeeper/ca.pem": ca.cert,
                 "2281": f"{self.secure_ports[n]}\nsecureClientPortAddress=127.0.0.1"}))

@@ -26,13 +26,14 @@ def host(namespace, broker):
 class HelmCase(unittest.TestCase):
     storage_class = ""
     dns_cache_s = 30
+    nodes = 1
 
     @classmethod
     def setUpClass(cls):
         cls.dir = Path(tempfile.mkdtemp(prefix="stepdown-test-"))
         if not os.environ.get("STEPDOWN_KEEP"):
             cls.addClassCleanup(shutil.rmtree, cls.dir, ignore_errors=True)
-        cls.plane = ControlPlane(cls.dir / "k", c.find_build(), dns_cache_s=cls.dns_cache_s)
+        cls.plane = ControlPlane(cls.dir / "k", c.find_build(), nodes=cls.nodes, dns_cache_s=cls.dns_cache_s)
         cls.addClassCleanup(cls.plane.down)
         cls.plane.up()
         cls.env = {

@@ -9,21 +9,10 @@ from pathlib import Path
 import cluster as c
 import debs
 from harness import Load
-from host_cluster import HOSTS, run
+from host_cluster import HOSTS
 from hosts_case import BROKER, SIDECAR, HostsCase
 
 INSTALL = "apt-get install -y /root/packages/*.deb"
-
-
-def next_version(deb, directory):
-    """Repack @deb into @directory with a higher version."""
-    version = run("dpkg-deb", "--field", deb, "Version").stdout.strip()
-    tree = directory / deb.stem
-    run("dpkg-deb", "--raw-extract", deb, tree)
-    control = tree / "DEBIAN/control"
-    control.write_text(control.read_text().replace(version, f"{version}.1"))
-    run("dpkg-deb", "-Znone", "--build", tree, f"{tree}.1.deb")
-    return Path(f"{tree}.1.deb")
 
 
 class Packages(HostsCase):
@@ -78,8 +67,8 @@ class Packages(HostsCase):
 
     def test_install_upgrade_and_purge_under_load(self):
         scratch = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        second = [next_version(deb, scratch) for deb in debs.built()]
-        third = [next_version(deb, scratch) for deb in second]
+        second = [debs.next_version(deb, scratch) for deb in debs.built()]
+        third = [debs.next_version(deb, scratch) for deb in second]
         for i in self.cluster.ids:
             # A host inherits a container image's ban on service actions, which would hide a restart.
             (self.cluster.root(i) / "usr/sbin/policy-rc.d").unlink(missing_ok=True)

@@ -65,7 +65,7 @@ CHARTS = ("test_chart", "test_gate_chart")
 REAL_KUBERNETES = (
     "test_real", "test_real_comparison", "test_real_drain", "test_real_gate", "test_real_gate_release",
     "test_real_helm", "test_real_kafka", "test_real_recovery", "test_real_restricted", "test_roll",
-    "test_real_gate_records", "test_real_operations", "test_real_second_day", "test_real_upgrades",
+    "test_real_gate_records", "test_real_operations", "test_real_second_day", "test_real_secured", "test_real_upgrades",
 )
 
 # Tests that only --all runs, in the stage end-to-end-rest, because CI has no time for them. Each area keeps

@@ -31,6 +31,11 @@ def commands(heading):
     return [b.replace("\0", "#") for b in re.findall(r"(?ms)^```sh\n(.*?)^```", body)]
 
 
+def first_block(page, language):
+    text = (c.ROOT / "docs" / "operating" / page).read_text(encoding="utf-8")
+    return re.search(rf"(?s)```{language}\n(.*?)```", text)[1]
+
+
 class ExistingUnit:
     command = None  # what the unit starts
 

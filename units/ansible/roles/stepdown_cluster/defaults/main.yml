@@ -1,0 +1,10 @@
+---
+# Directories on the control node: that of `stepdown credentials`, and one with one version of both .deb files.
+stepdown_credentials: "{{ inventory_dir }}/credentials"
+stepdown_packages: "{{ inventory_dir }}/packages"
+# Further or different keys of stepdown-broker.yaml(5), stepdown-sidecar.yaml(5) and zoo.cfg.
+stepdown_settings: {}
+stepdown_sidecar_settings: {}
+stepdown_zookeeper_settings: {}
+# The limit of each wait.
+stepdown_deadline_seconds: 600

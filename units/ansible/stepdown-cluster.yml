@@ -1,0 +1,20 @@
+---
+# Sets up or updates a secured cluster on Debian hosts. See docs/operating/production.md.
+- name: Install, configure and start
+  hosts: brokers:zookeeper
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  roles: [stepdown_cluster]
+
+- name: Restart what has changed, one host at a time
+  hosts: brokers:zookeeper
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  serial: 1
+  tasks:
+    - name: Restart this host's outdated units
+      ansible.builtin.import_role:
+        name: stepdown_cluster
+        tasks_from: restart
