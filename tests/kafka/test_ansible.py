@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import os
 import re
 import shutil
 import tempfile
@@ -13,22 +12,11 @@ from pathlib import Path
 
 import cluster as c
 import portable
-from host_cluster import HOSTS, run
+from ansible_hosts import environment
+from host_cluster import run
 from kafka_hosts import UNIT, KafkaHosts
 from kafka_load import KafkaLoad
 from stock_kafka import IsrWatch
-
-# Ansible's own ssh plugin runs this instead of ssh, whose last arguments are the host and the command. With $BREAKS,
-# the host is unreachable once it has the drain slot.
-SSH = f"""#!/bin/bash
-host=${{@: -2:1}}
-! {HOSTS} is-off --dir "$HOSTS_DIR" "$host" || exit 255
-[ -z "$BREAKS" ] || ! {HOSTS} exec --dir "$HOSTS_DIR" "$host" stepdown drain --status </dev/null |
-    grep -Eq '^(Cleared|Drained)' || exit 255
-{HOSTS} exec --dir "$HOSTS_DIR" "$host" env -i PATH=/usr/sbin:/usr/bin HOME=/root sh -c "${{@: -1}}"
-status=$?
-exit $((status > 128 ? 255 : status))
-"""
 
 
 class BareHosts(KafkaHosts):
@@ -44,6 +32,7 @@ class BareHosts(KafkaHosts):
 class Lint(unittest.TestCase):
     def test_the_role_passes_the_strictest_profile(self):
         run("ansible-lint", "--offline", "--strict", "--profile", "production", "roles/stepdown",
+            "stepdown-cluster.yml",
             cwd=c.ROOT / "units/ansible")
 
 
@@ -55,8 +44,6 @@ class Role(unittest.TestCase):
         cls.addClassCleanup(shutil.rmtree, directory, ignore_errors=True)
         cls.addClassCleanup(cls.cluster.down)
         run("dpkg-deb", "--extract", portable.built("deb"), directory / "control")
-        (directory / "ssh").write_text(SSH)
-        (directory / "ssh").chmod(0o755)
         cls.cluster.up()
         cls.cluster.create_topic("orders", 6)
 
@@ -68,12 +55,8 @@ class Role(unittest.TestCase):
             "vars": {"ansible_python_interpreter": "/usr/bin/python3", "stepdown_deadline_seconds": 300, **variables},
             "tasks": [{"ansible.builtin.include_role": {"name": "stepdown", "tasks_from": tasks}}]}]))
         began = time.monotonic()
-        r = run("ansible-playbook", "-i", "h1,h2,h3", *options, directory / "play.yml", check=False, timeout=1200, env={
-            **os.environ, "HOSTS_DIR": str(directory / "hosts"), "ANSIBLE_HOME": str(directory / "home"),
-            "ANSIBLE_ROLES_PATH": str(directory / "control/usr/share/ansible/roles"), "ANSIBLE_PIPELINING": "1",
-            "ANSIBLE_SSH_EXECUTABLE": str(directory / "ssh"), "ANSIBLE_SSH_TRANSFER_METHOD": "piped",
-            "ANSIBLE_SSH_ARGS": "-C", "ANSIBLE_DISPLAY_SKIPPED_HOSTS": "0", "ANSIBLE_NOCOLOR": "1",
-            "BREAKS": "1" * breaks})
+        r = run("ansible-playbook", "-i", "h1,h2,h3", *options, directory / "play.yml", check=False, timeout=1200,
+                env=environment(directory) | {"BREAKS": "1" * breaks})
         print(f"{tasks} {options} serial={serial}: status {r.returncode} after {time.monotonic() - began:.0f} s",
               flush=True)
         self.assertEqual(r.returncode, 1 if strategy != "linear" else 4 if breaks else 2 if fails else 0,
