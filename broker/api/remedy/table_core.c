@@ -20,7 +20,7 @@ static const unsigned recipients[N_REMEDIES] = {
         [REMEDY_OLD_EPOCH] = SARAMA,
         /* A consumer with a rack can keep its preferred replica despite errors, so a follower that must not
          * serve it names the leader. That is harmless later too, because the named broker then serves or
-         * redirects as a follower. Test: test_follower_reads.py. */
+         * redirects as a follower, with the old epoch too. Test: test_follower_reads.py. */
         [REMEDY_RACK_REDIRECT] = EVERY_CLIENT,
         /* franz-go 1.22 follows a fetch's leader hint only with NOT_LEADER_OR_FOLLOWER, so it gets that
          * instead of FENCED_LEADER_EPOCH. Test: test_forwarding.py. */
