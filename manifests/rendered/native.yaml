@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/native: change it there.
-# sources: 4ebec0d4c5166b02
+# sources: e68b09ac357dfdbb
 ---
 apiVersion: v1
 automountServiceAccountToken: false

@@ -36,7 +36,7 @@ class SafeSettings(unittest.TestCase):
         self.assert_recommended(load("manifests/helm/stepdown/values.yaml")["config"], *TOPICS)
 
     def test_the_overlays_with_the_production_component(self):
-        (patch,) = load("manifests/components/production/kustomization.yaml")["patches"]
+        patch = load("manifests/components/production/kustomization.yaml")["patches"][0]
         (broker,) = yaml.safe_load(patch["patch"])["spec"]["template"]["spec"]["containers"]
         env = {variable["name"]: variable.get("value") for variable in broker["env"]}
         timeout = {TIMEOUT: int(env["STEPDOWN_ZOOKEEPER_SESSION_TIMEOUT_MS"])}

@@ -14,8 +14,8 @@
 
 /* Notation of the table: a replica is its id and letters: '-' dead, 'd' draining, 's' stopped, 'b' bounced,
  * 'l' leaving, 'm' mute, 'i' sick, 'p' (of the first) to be preferred,
- * 'o' only isolated, 'h' behind, 'c' cut off from broker 1, 'x' not assigned; "L<n>" leaders. Lists are
- * separated by blanks. */
+ * 'o' only isolated, 'h' behind, 'c' cut off from broker 1, 'C' from 3, 'x' not assigned; "L<n>" leaders.
+ * Lists are separated by blanks. */
 struct row {
         const char *name, *replicas, *isr;
         int32_t leader;
@@ -26,7 +26,7 @@ struct row {
 
 static int parse_replicas(const char *s, struct election_replica *ret)
 {
-        static const struct health_peers first = {1, {1}};
+        static const struct health_peers first = {1, {1}}, third = {1, {3}};
         int n = 0;
 
         while (*s) {
@@ -54,6 +54,8 @@ static int parse_replicas(const char *s, struct election_replica *ret)
                                 r->behind = true;
                         else if (*s == 'c')
                                 r->unreachable = &first;
+                        else if (*s == 'C')
+                                r->unreachable = &third;
                         else if (*s == 'l')
                                 r->leaving = true;
                         else if (*s == 'x')
@@ -137,11 +139,11 @@ static const struct row clean[] = {
         {"a drain passes over a follower that is behind", "1d 2h 3L9", "1 2 3", 1, ELECTION_DRAIN, 3, "2 3"},
         {"an isolated leader passes over one that is cut off", "1o 2c 3L9", "1 2 3", 1, ELECTION_SICK, 3,
          "1 2 3"},
-        {"a drain removes a follower that cannot reach the successor", "2d 1 3c", "2 1 3", 2, ELECTION_DRAIN,
+        {"a drain removes a follower that cannot reach the successor", "2d 1C 3c", "2 1 3", 2, ELECTION_DRAIN,
          1, "1"},
         {"so does a preferred election", "1p 2 3c", "1 2 3", 2, ELECTION_PREFERRED, 1, "1 2"},
         {"which crosses no broken link", "1p 2c 3", "1 2 3", 2, ELECTION_NONE, 2, "1 2 3"},
-        {"a crash does not, because that successor may be dead", "2- 1 3c", "2 1 3", 2, ELECTION_OFFLINE, 1,
+        {"a crash does not, because that successor may be dead", "2- 1C 3c", "2 1 3", 2, ELECTION_OFFLINE, 1,
          "1 3"},
         {"a crash passes over a follower that is cut off", "1- 2c 3", "1 2 3", 1, ELECTION_OFFLINE, 3, "2 3"},
         {"an isolated follower that copies stays", "1 2 3o", "1 2 3", 1, ELECTION_NONE, 1, "1 2 3"},
