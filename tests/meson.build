@@ -2,8 +2,12 @@
 tree = include_directories('..')
 
 # Every test belongs to the suite lint, unit or sim. `./check quick` leaves out those that are also in the suite slow.
+# A unit test takes far longer to optimize than to run, and the code that it tests is optimized separately.
+plain_cmocka_dep = cmocka_dep
+cmocka_dep = declare_dependency(dependencies: plain_cmocka_dep, compile_args: ['-O0', '-g1', '-U_FORTIFY_SOURCE'])
 subdir('unit')
 subdir('scenarios')
+cmocka_dep = plain_cmocka_dep
 subdir('sim')
 subdir('loadgen')
 subdir('support')
