@@ -58,6 +58,7 @@ struct stop_request {
         /* The client sets these for each call to a driver. They are neither sent nor saved. */
         int32_t last_leaders;       /* with `queues`: the count in the previous response, or DRAIN_UNKNOWN */
         bool hurried;               /* only the approaching deadline set `force` */
+        bool may_decline;           /* no stop follows the deadline, so it must not force a move */
         bool strict;                /* also reject a stop that is unsafe for good */
         bool queues;                /* the client is waiting, and polls steadily enough to keep a place */
         bool renew_only;            /* a poll after the verdict, which must not start a drain */

@@ -119,6 +119,7 @@ static struct stop_request next_ask(const struct drain_run *run)
         ask.epoch = d->epoch;
         ask.last_leaders = d->remaining;
         ask.deadline_ms = drain_limit_ms(d) - clock_mono_ms();
+        ask.may_decline = d->params.terms.declines && !ask.force;
         ask.replace &= d->state == DRAIN_WAITING;
         ask.strict = d->params.unsafe == DRAIN_UNSAFE_REFUSE;
         ask.queues = drain_phase_is_waiting(d->state);

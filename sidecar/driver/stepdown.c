@@ -103,9 +103,12 @@ char *api_format_ask(const struct stop_request *ask)
 {
         cleanup_with(json_decrefp) json_t *o = NULL;
 
-        o = json_pack("{s:I, s:s, s:s, s:s, s:I}", "epoch", (json_int_t)ask->epoch, "drain_id", ask->drain_id,
-                      "reason", ask->reason, "requested_by", ask->requested_by, "deadline_ms",
-                      (json_int_t)MAX(ask->deadline_ms, INT64_C(1)));
+        o = json_pack("{s:I, s:s, s:s, s:s}", "epoch", (json_int_t)ask->epoch, "drain_id", ask->drain_id,
+                      "reason", ask->reason, "requested_by", ask->requested_by);
+        /* Near a deadline, the controller forces moves that lose records. */
+        if (o && !ask->may_decline &&
+            json_object_set_new(o, "deadline_ms", json_integer(MAX(ask->deadline_ms, INT64_C(1)))) < 0)
+                return NULL;
         if (o && ask->lease_ms > 0 && json_object_set_new(o, "lease_ms", json_integer(ask->lease_ms)) < 0)
                 return NULL;
         if (o && ask->replace && json_object_set_new(o, "replace", json_true()) < 0)

@@ -218,6 +218,13 @@ class LaggingSuccessor(SuccessorCase):
         self.assertEqual(status["records_at_risk"], RECORDS)
         self.assertIn("leader-transfer-forced", self.cluster.controller().log)
 
+    def test_the_deadline_of_a_caller_that_can_decline_forces_nothing(self):
+        self.create()
+        self.write_ahead_of_successor()
+        result = self.cluster.client("drain", LEADER, "--wait", "--restart", "--before-stop", "--deadline", "8s",
+                                     "--socket", "", "--endpoints", self.cluster.endpoints(), timeout=120)
+        self.assertEqual((result.returncode, self.leader()), (75, LEADER), result.stdout + result.stderr)
+
     @staticmethod
     def slot_with_forced_move(zk):
         text = zk.get("/stepdown/drain_slot")

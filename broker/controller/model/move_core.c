@@ -36,16 +36,20 @@ static bool awaits_verification(const struct move *m, const struct move_facts *f
         return waited_ms < (f->deadline_ms > 0 ? f->deadline_ms - DEADLINE_MARGIN_MS - f->now_ms : VERIFY_MS);
 }
 
-static bool is_near_deadline(const struct move_facts *f)
+static bool successor_lacks_records(const struct move *m, const struct move_facts *f)
 {
-        return f->deadline_ms > 0 && f->now_ms >= f->deadline_ms - DEADLINE_MARGIN_MS;
+        return m->state != MOVE_NONE && m->successor == f->successor && (m->missing > 0 || m->lacked_records);
 }
 
 /* An announcement would hold up the writes with acks=1 for a successor that cannot fetch them. That helps
- * only if the leader must go anyway, because those writes would then be lost. */
-static bool awaits_link(const struct move_facts *f)
+ * only if the leader must go anyway, because those writes would then be lost. A deadline does not prove
+ * that: its caller may decline the stop, and otherwise sends SIGTERM. */
+static bool awaits_link(const struct move *m, const struct move_facts *f)
 {
-        return f->cut_off && !f->sick && !f->signalled && !f->overruled && !is_near_deadline(f);
+        /* An operator's force may take a successor that lacks nothing, which only a report can show. */
+        bool is_worth_asking = f->overruled && !successor_lacks_records(m, f);
+
+        return f->cut_off && !f->sick && !f->signalled && !is_worth_asking;
 }
 
 static enum move_action hold(struct move *m, const struct move_facts *f)
@@ -57,7 +61,9 @@ static enum move_action hold(struct move *m, const struct move_facts *f)
                            .successor = f->successor,
                            .since_ms = m->state == MOVE_NONE ? f->now_ms : m->since_ms,
                            .due_ms = f->now_ms + POLL_MAX_MS,
-                           .missing = MOVE_UNKNOWN};
+                           .missing = MOVE_UNKNOWN,
+                           .cut_off = f->cut_off,
+                           .lacked_records = f->cut_off && successor_lacks_records(m, f)};
         return withdraws ? MOVE_POLL : MOVE_WAIT;
 }
 
@@ -77,7 +83,8 @@ static bool must_force(const struct move *m, const struct move_facts *f)
         if (f->sick && f->now_ms - m->since_ms >= PATIENCE_MS)
                 return true;
         /* Even a late drain gives a healthy successor its chance, which takes milliseconds. */
-        return is_near_deadline(f) && f->now_ms - m->since_ms >= SLOW_MS;
+        return f->deadline_ms > 0 && f->now_ms >= f->deadline_ms - DEADLINE_MARGIN_MS &&
+               f->now_ms - m->since_ms >= SLOW_MS;
 }
 
 enum move_action move_decide(struct move *m, const struct move_facts *f)
@@ -87,7 +94,7 @@ enum move_action move_decide(struct move *m, const struct move_facts *f)
                 !move_is_announced(m) || m->successor != f->successor || m->leader_epoch != f->leader_epoch;
         bool poll = announce || (m->state == MOVE_LAGGING && f->now_ms >= m->due_ms);
 
-        if (awaits_verification(m, f) || awaits_link(f))
+        if (awaits_verification(m, f) || awaits_link(m, f))
                 return hold(m, f);
         /* Such a leader never reports, so no wait would protect its last records or count them. */
         if (!f->supported) {

@@ -7,7 +7,7 @@
  *                      '----------> MOVE_READY          any --> MOVE_NONE: written, or no longer wanted
  *
  * If the successor is unverified since a crash, the move first spends a bounded time in MOVE_HELD.
- * It also waits there while the successor cannot reach the leader, until it would be forced.
+ * It also waits there while the successor cannot reach the leader, unless the leader must go anyway.
  *
  * Time alone never replaces a leader. A deadline shortens only the wait for the successor, after the leader
  * has reported. A leader that stays silent keeps the partition until it loses its session or steps down.
@@ -29,7 +29,9 @@ struct move {
         int64_t since_ms; /* of the first announcement to this leader, for any successor; or of MOVE_HELD */
         int64_t due_ms;   /* when to call move_decide() again */
         int64_t missing;  /* records that the successor lacked at the last report, or MOVE_UNKNOWN */
-        bool counted;     /* its drain reports it as forced already */
+        bool cut_off;     /* in MOVE_HELD: the successor cannot reach the leader */
+        bool lacked_records; /* and it was behind when the announcement was withdrawn */
+        bool counted;        /* its drain reports it as forced already */
 };
 
 struct move_facts {

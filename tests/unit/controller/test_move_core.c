@@ -200,8 +200,7 @@ static void a_wait_for_verification_releases_the_leader_from_its_promise(void **
 
 static void a_cut_off_successor_holds_up_writes_only_if_the_leader_must_go(void **state)
 {
-        const struct move_facts urgent[] = {
-                {.signalled = true}, {.sick = true}, {.deadline_ms = START_MS + 3000}};
+        const struct move_facts urgent[] = {{.signalled = true}, {.sick = true}};
 
         (void)state;
         for (size_t i = 0; i < sizeof(urgent) / sizeof(urgent[0]); i++) {
@@ -209,12 +208,12 @@ static void a_cut_off_successor_holds_up_writes_only_if_the_leader_must_go(void 
                 struct move_facts f = facts_at(1);
 
                 f.cut_off = true;
+                f.deadline_ms = START_MS;
                 assert_int_equal(move_decide(&m, &f), MOVE_POLL);
                 assert_int_equal(move_decide(&m, &f), MOVE_WAIT);
                 assert_false(move_is_announced(&m));
                 f.signalled = urgent[i].signalled;
                 f.sick = urgent[i].sick;
-                f.deadline_ms = urgent[i].deadline_ms;
                 assert_int_equal(move_decide(&m, &f), MOVE_POLL);
                 assert_true(move_is_announced(&m));
         }
@@ -228,7 +227,9 @@ static void a_forced_drain_takes_a_cut_off_successor_only_if_it_lacks_nothing(vo
         (void)state;
         f.cut_off = f.overruled = true;
         assert_int_equal(move_decide(&complete, &f), MOVE_FORCE);
+        assert_int_equal(move_decide(&lacking, &f), MOVE_POLL);
         assert_int_equal(move_decide(&lacking, &f), MOVE_WAIT);
+        assert_false(move_is_announced(&lacking));
 }
 
 static void a_leaders_failure_forces_a_move_that_is_not_ready(void **state)
