@@ -189,6 +189,14 @@ class LogEnds(unittest.TestCase):
         self.assertNotIn("forced", self.fleet.run(2, "demote", 2, "--undo", "--force", "--deadline", "1s").stderr)
         self.assertIn("forced 1 election", self.fleet.run(1, "demote", 1, "--force", "--deadline", "1s").stderr)
 
+    def test_a_forced_demotion_prefers_the_longest_log_if_the_leaders_end_is_unknown(self):
+        orders = []
+        self.kafka.on_alterpartitionreassignments = lambda _broker, request: orders.extend(
+            topic["Partitions"][0]["Replicas"] for topic in request["Topics"] if topic["Name"] == "t") or {}
+        self.set_ends(-1, 60, 100)
+        self.fleet.run(1, "demote", 1, "--force", "--deadline", "1s")
+        self.assertEqual(orders[0], [3, 2, 1])
+
     def fence_in_queue(self):
         """The stop's status, if its broker is fenced and returns with a truncated log."""
         self.fleet.sidecar(1)

@@ -501,7 +501,8 @@ enum step_outcome fake_perform(struct fake_kafka *k, struct fake_client *c, enum
                 confirm(k, c);
                 return STEP_OK;
         case STEP_COMPARE:
-                if (followers_of_stop(&c->view, c->step.broker, &c->arena, &c->step.behind) < 0)
+                if (followers_of_stop(&c->view, c->step.broker, c->request.forces_moves, &c->arena,
+                                      &c->step.behind) < 0)
                         return STEP_FAILED;
                 measure(k, &c->step.behind);
                 c->step.logs_rest = true;

@@ -137,6 +137,17 @@ static void a_forced_demotion_prefers_the_replica_with_the_records(void **state)
         assert_int_equal(kafka.now.partitions[0].leader, 3);
 }
 
+static void a_forced_demotion_of_a_silent_leader_compares_its_followers_too(void **state)
+{
+        (void)state;
+        kafka.now.nodes[3].lacks = 5;
+        clients[3].blind_to = 1U << 2;
+        clients[3].request = (struct driver_request){
+                .op = DRIVER_DEMOTE, .broker = 2, .ask = &clients[3].ask, .forces_moves = true};
+        (void)fake_serve(&kafka, &clients[3]);
+        assert_int_equal(kafka.now.partitions[1].leader, 1);
+}
+
 static void assert_first_after(enum driver_op op, int32_t first)
 {
         clients[1].request = (struct driver_request){.op = op, .broker = 1, .ask = &clients[1].ask};
@@ -186,6 +197,19 @@ static void the_end_of_a_drain_puts_its_broker_first_only_with_the_records(void 
         (void)fake_serve(&kafka, &clients[1]);
         assert_int_equal(kafka.now.partitions[0].leader, 1);
         assert_false(kafka.slot.has_orders);
+}
+
+static void a_broker_that_waits_for_its_orders_can_replace_a_demoted_leader(void **state)
+{
+        (void)state;
+        undo_drain_while_behind();
+        kafka.now.nodes[1].lacks = 0;
+        fake_leave_isr(&kafka.now.partitions[2], 2);
+        clients[3].request =
+                (struct driver_request){.op = DRIVER_DEMOTE, .broker = 3, .ask = &clients[3].ask};
+        (void)fake_serve(&kafka, &clients[3]);
+        assert_true(kafka.slot.has_orders);
+        assert_int_equal(kafka.now.partitions[2].leader, 1);
 }
 
 static void orders_that_wait_for_their_broker_delay_a_drain_but_no_stop(void **state)
@@ -335,6 +359,8 @@ int main(void)
                 TEST(a_demotion_neither_elects_nor_prefers_a_replica_that_is_behind),
                 TEST(a_demotion_and_its_undo_put_no_replica_first_without_an_election),
                 TEST(a_forced_demotion_prefers_the_replica_with_the_records),
+                TEST(a_forced_demotion_of_a_silent_leader_compares_its_followers_too),
+                TEST(a_broker_that_waits_for_its_orders_can_replace_a_demoted_leader),
                 TEST(the_end_of_a_drain_puts_its_broker_first_only_with_the_records),
                 TEST(orders_that_wait_for_their_broker_delay_a_drain_but_no_stop),
                 TEST(a_further_failure_does_not_protect_a_stop_that_has_waited),

@@ -58,6 +58,13 @@ static void put_first(int32_t *order, int32_t n, int32_t replica)
                 }
 }
 
+/* Its drain is over, and it keeps the last place only until it has caught up on every partition. */
+static bool only_awaits_its_orders(const struct step *s, int32_t broker)
+{
+        return s->slot->has_orders && s->slot->orders_broker == broker && !slot_held_by(s->slot, broker) &&
+               !any_is_demoted(s, &broker, 1);
+}
+
 /* The replica to elect, given the @order by rank; or -1. */
 static int32_t choose_successor(const struct step *s, const struct kafka_partition *p,
                                 const int32_t *original, const int32_t *order)
@@ -74,10 +81,13 @@ static int32_t choose_successor(const struct step *s, const struct kafka_partiti
                 return regains_place && is_free && view_can_lead(s->view, p, order[0], leader) ? order[0]
                                                                                                : -1;
         }
-        for (int32_t i = 0; i < n && rank_of(s, order[i]) < rank_of(s, leader); i++) {
+        for (int32_t i = 0; i < n; i++) {
+                bool is_preferred =
+                        rank_of(s, order[i]) < rank_of(s, leader) || only_awaits_its_orders(s, order[i]);
                 int64_t lacks = followers_lack(s->view, &s->behind, p, order[i]);
 
-                if (!view_can_lead(s->view, p, order[i], leader) || step_active_drain(s, order[i]))
+                if (!is_preferred || !view_can_lead(s->view, p, order[i], leader) ||
+                    step_active_drain(s, order[i]))
                         continue;
                 if (best < 0 || lacks < least) {
                         best = order[i];

@@ -176,7 +176,7 @@ int kafka_compare_logs(struct kafka *k)
         const struct slot_drain *h = step_active_drain(s, s->broker);
         int64_t total = LAG_UNKNOWN;
         struct lags logs = {0};
-        int r = followers_of_stop(s->view, s->broker, &k->arena, &s->behind);
+        int r = followers_of_stop(s->view, s->broker, k->request->forces_moves, &k->arena, &s->behind);
 
         /* This wait comes first, so that it does not age the marks. */
         if (r == 0 && step_may_count_records(s)) {

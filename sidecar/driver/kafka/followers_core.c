@@ -50,7 +50,8 @@ int64_t followers_lack(const struct kafka_view *v, const struct lags *behind, co
                 l--;
         for (; l < behind->items + behind->n && l->index == found->index; l++)
                 if (l->follower == follower)
-                        return lag_records(l) == LAG_UNKNOWN ? INT64_MAX : lag_records(l);
+                        return lag_records(l) == LAG_UNKNOWN ? INT64_MAX - MAX(l->follower_end, INT64_C(0))
+                                                             : lag_records(l);
         return 0;
 }
 
@@ -193,7 +194,8 @@ static bool is_silent_leader(const struct kafka_view *v, const struct kafka_part
         return p->m->leader_id == broker && p->m->n_replicas > 1 && !node_responds(view_node(v, broker));
 }
 
-int followers_of_stop(const struct kafka_view *v, int32_t broker, struct arena *arena, struct lags *ret)
+int followers_of_stop(const struct kafka_view *v, int32_t broker, bool elects, struct arena *arena,
+                      struct lags *ret)
 {
         size_t capacity = 0;
 
@@ -202,7 +204,8 @@ int followers_of_stop(const struct kafka_view *v, int32_t broker, struct arena *
         if (reserve(arena, capacity, ret) < 0)
                 return -ENOMEM;
         for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
-                if (!view_affects(v, p, broker) || !is_compared(v, p) || is_silent_leader(v, p, broker))
+                if (!view_affects(v, p, broker) || !is_compared(v, p) ||
+                    (!elects && is_silent_leader(v, p, broker)))
                         continue;
                 /* Kafka may then elect an eligible leader replica. */
                 if (partition_depends_on(p, broker))

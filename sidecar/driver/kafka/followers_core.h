@@ -13,7 +13,8 @@ int followers_to_elect(const struct kafka_view *v, const struct order_batch *b, 
 /* Removes the elections of the successors that are @behind from @b, with their new orders. */
 void followers_defer(const struct kafka_view *v, const struct lags *behind, struct order_batch *b);
 
-/* The records of @p that @follower lacks: 0 unless it is @behind, and INT64_MAX if they are unknown. */
+/* The records of @p that @follower lacks: 0 unless it is @behind. If they are unknown, the result is
+ * near INT64_MAX, and still lower for a longer log. */
 int64_t followers_lack(const struct kafka_view *v, const struct lags *behind, const struct kafka_partition *p,
                        int32_t follower);
 
@@ -44,9 +45,10 @@ int followers_copying(const struct kafka_view *v, int32_t broker, const struct l
 const struct lag *followers_find(const struct kafka_view *v, const struct lags *lags,
                                  const struct kafka_partition *p);
 
-/* The replicas that the stop of @broker and of the view's group relies on. -ENOMEM. */
-int followers_of_stop(const struct kafka_view *v, int32_t broker, struct arena *arena, struct lags *ret)
-        must_check;
+/* The replicas that the stop of @broker and of the view's group relies on. A caller that @elects
+ * a successor itself also gets the followers of a silent @broker, to choose among. -ENOMEM. */
+int followers_of_stop(const struct kafka_view *v, int32_t broker, bool elects, struct arena *arena,
+                      struct lags *ret) must_check;
 
 /* What that stop does while some of them are behind. */
 struct shortfall {

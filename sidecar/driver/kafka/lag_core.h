@@ -72,5 +72,5 @@ static inline bool lag_is_growing(const struct lag *l)
  * truncate. Its end then says nothing about what it has copied. */
 static inline bool lag_may_diverge(const struct lag *l)
 {
-        return l->follower_end > l->leader_end && l->follower_end > l->later_end;
+        return l->leader_end >= 0 && l->follower_end > l->leader_end && l->follower_end > l->later_end;
 }
