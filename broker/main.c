@@ -14,6 +14,7 @@
 #include "base/slog.h"
 #include "config/config.h"
 #include "config/kafka_keys.h"
+#include "config/variables.h"
 #include "server/server.h"
 
 #define MAX_OVERRIDES     64
@@ -183,6 +184,7 @@ int main(int argc, char **argv)
 {
         struct arguments a = {0};
         struct broker_config c = {0};
+        const struct config_environment variables = broker_variables();
         cleanup_with(freep) char *error = NULL;
         int r;
 
@@ -192,6 +194,7 @@ int main(int argc, char **argv)
         slog_init("stepdown-broker");
         no_memory_guard_json();
         raise_file_limit();
+        config_environment_warn(&variables);
         r = broker_config_load(a.config, a.overrides, &c, &error);
         if (a.check)
                 r = check(&c, r == 0, &error);

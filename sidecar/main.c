@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/config_environment.h"
 #include "base/parse.h"
 #include "base/process_metrics.h"
 #include "base/no_memory.h"
@@ -198,6 +199,8 @@ int main(int argc, char **argv)
                 return 78; /* EX_CONFIG */
         }
         unused_keys_warn(&config);
+        config_environment_warn(&(struct config_environment){
+                .rows = sidecar_config_rows, .n_rows = sidecar_config_n_rows, .prefix = SIDECAR_ENV_PREFIX});
         if (o.verify_limit)
                 return verify(&config, o.verify_limit);
         if (o.check) {

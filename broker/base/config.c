@@ -14,6 +14,7 @@
 #include <yaml.h>
 
 #include "base/buf.h"
+#include "base/config_environment.h"
 #include "base/config_loader.h"
 #include "base/fs.h"
 #include "base/parse.h"
@@ -366,21 +367,11 @@ static int read_path(struct loader *l)
 
 /* --- environment and flags --- */
 
-static char *env_name(const char *prefix, const char *key)
-{
-        char *name, *c;
-
-        if (asprintf(&name, "%s%s", prefix, key) < 0)
-                return NULL;
-        for (c = name + strlen(prefix); *c; c++)
-                *c = *c == '.' || *c == '-' ? '_' : (char)toupper((unsigned char)*c);
-        return name;
-}
-
 static int read_environment(struct loader *l)
 {
         for (size_t i = 0; i < l->n_rows; i++) {
-                cleanup_with(freep) char *name = env_name(l->env_prefix, l->rows[i].key), *origin = NULL;
+                cleanup_with(freep) char *name = config_variable_name(l->env_prefix, l->rows[i].key),
+                                         *origin = NULL;
                 const char *value;
                 int r;
 
@@ -548,7 +539,7 @@ static const struct {
 
 static int missing(struct loader *l, const struct config_row *row)
 {
-        cleanup_with(freep) char *env = l->env_prefix ? env_name(l->env_prefix, row->key) : NULL;
+        cleanup_with(freep) char *env = l->env_prefix ? config_variable_name(l->env_prefix, row->key) : NULL;
         bool properties =
                 l->properties || (l->dialect && l->path && fnmatch("*.properties", l->path, 0) == 0);
 

@@ -178,12 +178,14 @@ int listening_open(struct listening *l, struct net_server *net, struct loop *con
                                      "ssl.client.auth to required",
                                      SL_STR("listener", n->name));
         }
-        return 0;
+        return own_address_new(control_loop, &l->config->items[l->config->inter_broker],
+                               l->items[l->config->inter_broker].advertised_port, &l->own_address);
 }
 
 void listening_done(struct listening *l)
 {
         l->reload_timer = loop_timer_remove(l->reload_timer);
+        l->own_address = own_address_free(l->own_address);
         for (struct open_listener *o = l->items; o < l->items + LISTENERS_MAX; o++) {
                 if (o->expiry.name)
                         metrics_unregister(&o->expiry);

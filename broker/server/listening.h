@@ -4,6 +4,7 @@
 #include "api/api.h"
 #include "base/metrics.h"
 #include "config/config.h"
+#include "server/own_address.h"
 
 struct open_listener {
         struct api_listener api;
@@ -17,12 +18,13 @@ struct listening {
         const struct listeners *config;
         struct open_listener items[LISTENERS_MAX];
         struct loop_timer *reload_timer;
+        struct own_address *own_address;
         bool uses_scram;
 };
 
 /* Reads all certificates and credentials. @l is zeroed before and needs listening_done() either way. */
 int listening_prepare(struct listening *l, const struct broker_config *c, struct reason *why) must_check;
-/* Binds the ports and starts watching the certificate files. */
+/* Binds the ports and starts to watch the certificate files and to test the advertised address. */
 int listening_open(struct listening *l, struct net_server *net, struct loop *control_loop) must_check;
 void listening_reload(struct listening *l, bool force);
 void listening_done(struct listening *l); /* after the network threads have ended */
