@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pwd
+import re
 import shutil
 import signal
 import socket
@@ -13,6 +14,7 @@ import unittest
 from pathlib import Path
 
 import cluster as c
+import quickstart
 
 
 class DevCase(unittest.TestCase):
@@ -123,6 +125,102 @@ class Lifecycle(DevCase):
         self.assertEqual(self.processes(), {})
 
 
+class Options(DevCase):
+    def setting(self, key):
+        return self.shell(f"stepdown configs describe --broker 1 --all | grep -F {key}")
+
+    def test_settings_are_checked_stored_and_removed(self):
+        self.dev("up", "--brokers", "1", "--set", "num.partitions=7")
+        self.dev("down")
+        for wrong, message in (("log.retention.hour=1", "did you mean"), ("listeners=x", "chooses this key"),
+                               ("num.partitions", "KEY=VALUE"), ("ssl.key.password=x", "put secrets in")):
+            self.assertIn(message, self.dev("up", "--set", wrong, status=1).stderr)
+            self.assertEqual(self.processes(), {})
+        # Users of earlier releases have added this line themselves.
+        with open(self.dir / "broker-1/broker.yaml", "a", encoding="utf-8") as config:
+            config.write("group.initial.rebalance.delay.ms: 17\n")
+        self.assertIn("num.partitions=7", self.dev("up").stdout)
+        self.assertRegex(self.setting("num.partitions"), r"\b7\b")
+        self.assertRegex(self.setting("group.initial.rebalance.delay.ms"), r"\b17\b")
+
+        self.assertIn("Run stepdown dev roll", self.dev("up", "--set", "num.partitions=").stdout)
+        self.dev("roll")
+        self.assertRegex(self.setting("num.partitions"), r"\b1\b")
+
+    def start_in_the_foreground(self):
+        up = self.enterContext(subprocess.Popen(
+            [self.stepdown, "dev", "up", "--foreground", "--brokers", "1", "--dir", self.dir], stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE, text=True))
+        self.addCleanup(up.kill)
+        self.assertIn("is running", up.stdout.readline())
+        return up
+
+    def test_the_foreground_ends_with_a_signal_or_with_the_cluster(self):
+        up = self.start_in_the_foreground()
+        self.dev("restart", "--broker", "1")
+        up.terminate()
+        self.assertEqual((up.wait(120), self.processes()), (0, {}))
+
+        up = self.start_in_the_foreground()
+        self.dev("down")
+        self.assertEqual(up.wait(120), 0)
+
+        up = self.start_in_the_foreground()
+        os.kill(self.processes()["zookeeper", "java"], signal.SIGKILL)
+        self.assertEqual((up.wait(120), self.processes()), (1, {}))
+        self.assertIn("ZooKeeper exited", up.stderr.read())
+
+    def test_a_roll_recovers_from_one_that_was_killed(self):
+        self.dev("up")
+        self.shell("stepdown topics create orders --partitions 3")
+        with subprocess.Popen([self.stepdown, "dev", "roll", "--dir", self.dir], stdout=subprocess.PIPE) as roll:
+            self.assertTrue(any(b"restarting" in line for line in roll.stdout))
+            roll.kill()
+        before = self.processes()
+        self.assertIn("complete: 3 brokers", self.dev("roll").stdout)
+        after = self.processes()
+        self.assertEqual(len(after), 7)
+        self.assertEqual([key for key in after if key[1] == "stepdown-broker" and after[key] == before.get(key)], [])
+
+
+class Defaults(DevCase):
+    """Each script has its own network, because these ports are fixed."""
+
+    def isolated(self, script):
+        self.env |= {"HOME": str(self.folder), "PATH": f"{self.stepdown.parent}:{self.env['PATH']}"}
+        self.env.pop("XDG_STATE_HOME", None)
+        unshare = ["unshare", "--net", *(["--map-root-user"] if os.geteuid() else [])]
+        if subprocess.run([*unshare, "true"], check=False).returncode:
+            self.skipTest("needs root or unprivileged user namespaces")
+        return self.run_program(*unshare, "bash", "-euo", "pipefail", "-c", f"ip link set lo up\n{script}").stdout
+
+    def test_the_quickstart_prints_what_it_shows(self):
+        quickstart.check_output(self, self.isolated(quickstart.commands()))
+        self.assertEqual(self.processes(), {})
+
+    def test_the_readme_starts_writes_and_rolls_and_the_doctor_finds_a_sidecar(self):
+        [block] = re.findall(r"(?s)```console\n(\$ stepdown dev up\n.*?)```", (c.ROOT / "README.md").read_text())
+        out = self.isolated(block.replace("$ ", "") + """
+            stepdown doctor --config ~/.local/state/stepdown/dev/broker-2/sidecar.yaml
+            stepdown configs describe --broker 1 --all | grep initial.rebalance
+            ss -Hltn""")
+        self.assertIn("complete: 3 brokers", out)
+        self.assertRegex(out, r"(?m)^ok +sidecar ")
+        self.assertRegex(out, r"group.initial.rebalance.delay.ms +static +0\b")
+        self.assertEqual(len(re.findall(r"(?m)^LISTEN +\d+ +\d+ +\S*127\.0\.0\.1", out)), out.count("LISTEN"))
+
+    def test_a_port_in_use_is_named_and_never_replaced(self):
+        out = self.isolated("""
+            stepdown dev up --brokers 1 --dir other --port 9093
+            stepdown dev up 2>&1 || echo "status $?"
+            stepdown dev up --dir other --port 9000 2>&1 || true
+            ss -Hltn | wc -l
+            stepdown dev up --port 19092
+            stepdown dev down""")
+        self.assertRegex(out, r"port 9093 of broker 2 is in use.*--port\nstatus 1\n.*dev down first\n3\n")
+        self.assertIn("127.0.0.1:19092,127.0.0.1:19093,127.0.0.1:19094", out)
+
+
 class Mistakes(DevCase):
     def test_a_foreign_directory_is_left_alone(self):
         self.dir.mkdir()
@@ -144,9 +242,10 @@ class Mistakes(DevCase):
         self.assertFalse(self.dir.exists())
 
     def test_usage_errors(self):
-        for args in ((), ("start",), ("up", "--brokers", "0"), ("down", "--brokers", "1"), ("restart",)):
+        for args in ((), ("start",), ("up", "--brokers", "0"), ("down", "--brokers", "1"), ("restart",),
+                     ("roll", "--foreground"), ("up", "--port", "65535")):
             self.dev(*args, status=64)
-        self.run_program(self.stepdown, "dev", "up", status=64)
+        self.run_program(self.stepdown, "dev", "up", "--dir", "", status=64)
 
 
 class UserPrefix(DevCase):

@@ -1,8 +1,7 @@
-"""Every command that the README and docs/quickstart.md show works."""
+"""Every command that the README shows works. test_dev.py runs the quickstart."""
 
 import os
 import re
-import shutil
 import subprocess
 import tempfile
 import unittest
@@ -19,16 +18,8 @@ class Readme(unittest.TestCase):
         commands = "".join(blocks)
         # What runs this test is ./check itself.
         commands = re.sub(r"^\./check$", "test -x ./check", commands, flags=re.M)
-        # The page's build is build/; the programs under test may be elsewhere.
-        commands = re.sub(r"^tests/support/setup build build$", "true", commands, flags=re.M)
-        commands = commands.replace("$PWD/build/", f"{c.find_build()}/").replace("build/broker/cli/", f"{c.find_build()}/broker/cli/")
-        # Somebody may be trying it in the page's folder at this moment.
-        folder = tempfile.mkdtemp(prefix="stepdown-page-")
-        self.addCleanup(shutil.rmtree, folder, ignore_errors=True)
-        commands = commands.replace("/tmp/stepdown-try", f"{folder}/try")
         if not demo:
             commands = re.sub(r"^\./demo$", "test -x ./demo", commands, flags=re.M)
-        self.addCleanup(subprocess.run, [c.find_build() / "broker/cli/stepdown", "dev", "down", "--dir", f"{folder}/try"], cwd=c.ROOT, capture_output=True)
         r = subprocess.run(["bash", "-euo", "pipefail", "-c", commands], cwd=c.ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900)
         self.assertEqual(r.returncode, 0, r.stdout[-3000:] + r.stderr[-3000:])
         return r.stdout
@@ -38,11 +29,6 @@ class Readme(unittest.TestCase):
         out = self.run_commands("README.md", demo)
         if demo:
             self.assertIn("lost=0", out)
-
-    def test_every_command_to_try_it_runs(self):
-        out = self.run_commands("docs/quickstart.md", demo=False)
-        self.assertRegex(out, r"(?m)^1000$")
-        self.assertIn("complete: 3 brokers", out)
 
     def test_a_second_cluster_in_the_same_folder_leaves_the_first_alone(self):
         with tempfile.TemporaryDirectory(prefix="stepdown-twice-") as folder:

@@ -6,6 +6,7 @@ import unittest
 from pathlib import Path
 
 import debs
+import quickstart
 from host_cluster import run
 
 LOCAL_CLUSTER = """
@@ -52,6 +53,10 @@ class MinimalRoot(unittest.TestCase):
         cited = re.findall(r"docs/([\w/-]+\.md)", "".join(path.read_text(encoding="utf-8") for path in citing))
         self.assertTrue(cited)
         self.assertEqual([page for page in cited if not (manual / page).exists()], [])
+
+    def test_a_user_follows_the_quickstart(self):
+        self.sh("useradd --create-home newcomer")
+        quickstart.check_output(self, self.sh(quickstart.commands(), "newcomer"))
 
     def test_local_cluster_runs_and_its_data_survives_a_purge(self):
         self.sh("useradd --create-home developer")

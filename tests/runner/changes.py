@@ -112,6 +112,7 @@ COVERAGE = {
     "tests/applications/*": ["applications"],
     "tests/kafka/comparison/*": ["comparison"],
     "sidecar/cli/dev/*": cluster("dev"),
+    "broker/base/config_environment* broker/config/variables* broker/server/own_address*": cluster("environment"),
     "sidecar/cli/recover/* broker/backup/*":
         unit("cli/recover_core cli/source_core fuzz/backup") + cluster("recover_metadata reused_disk"),
     "sidecar/cli/records/*": unit("fuzz/cli_records") + cluster("on_call") + jobs("kafka-all", "on_call"),
@@ -144,7 +145,8 @@ COVERAGE = {
         "kubernetes-upgrade"],
     "manifests/helm/* docs/monitoring/*": ["kubernetes-chart"],
     "*.md docs/*": ["docs", "model/test_model"],
-    "README.md docs/quickstart.md demo tests/demo/*": cluster("readme"),
+    "README.md demo tests/demo/*": cluster("readme"),
+    "README.md docs/quickstart.md tests/support/quickstart.py": cluster("dev"),
     "tests/demo/*": ["demos", "end-to-end-rest/systemd-test_demo"],
     "docs/operating/waiting.md": ["end-to-end-rest/systemd-test_waiting"],
     "docs/operating/reboots.md": ["end-to-end-rest/systemd-test_waiting"],

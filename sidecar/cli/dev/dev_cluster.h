@@ -1,38 +1,51 @@
-/* The directory of a local cluster: its size, its ports and the configuration of its processes.
+/* The directory of a local cluster: its size, its ports and its settings.
  *
- *   stepdown-dev.json   marks the directory and stores the ports
+ *   stepdown-dev.json   marks the directory, and stores the ports and the settings
+ *   roll.json           the record of the last roll
  *   zookeeper/          zoo.cfg, data/, zookeeper.log, zookeeper.pid
  *   broker-N/           broker.yaml, sidecar.yaml, data/, the logs and PID files of both
  *
- * The files hold only relative paths, so the directory may have any name and may be moved while the cluster
- * is down. A function that fails returns -errno after a line on stderr. Main thread. */
+ * The directory may have any name, and may be moved while the cluster is down. A function that fails returns
+ * -errno after a line on stderr. Main thread. */
 #pragma once
+
+#include <jansson.h>
 
 #include "cli/dev/dev_process.h"
 
 #include "cli/common/cli.h"
 
-#define DEV_BROKERS_MAX 9
+#define DEV_BROKERS_MAX    9
+#define DEV_FIRST_PORT_MAX (UINT16_MAX + 1 - DEV_BROKERS_MAX)
 
 struct dev_broker {
         struct dev_process process, sidecar;
-        int kafka_port, admin_port;
+        int kafka_port, admin_port; /* on 127.0.0.1 */
 };
 
 struct dev_cluster {
         const char *dir; /* as the user wrote it, for messages */
+        int lock_fd;
         struct dev_process zookeeper;
         int zookeeper_port;
         struct dev_broker brokers[DEV_BROKERS_MAX]; /* the ID is the index plus one */
         int n_brokers;
+        int first_port;   /* where clients expect broker 1, and the others after it; 0: any free ports */
+        json_t *settings; /* the brokers' keys and their values; see dev_settings.h */
 };
 
-/* Makes @dir the current directory and locks it until this process exits, waiting for any other command on
- * the same cluster. If @n_brokers_if_new is positive, a missing or empty directory becomes a new cluster. */
+/* Makes @dir the current directory and locks it, waiting for any other command on the same cluster. If
+ * @n_brokers_if_new is positive, a missing or empty directory becomes a new cluster. @ret is zeroed before,
+ * and needs dev_cluster_done() either way. The lock lasts until this process exits. */
 int dev_cluster_open(const char *dir, int n_brokers_if_new, struct dev_cluster *ret) must_check;
-/* Reserves the ports of the stopped processes and writes the configuration files. If the whole cluster is
- * down, a port that is taken is replaced. */
-int dev_cluster_configure(struct dev_cluster *c) must_check;
+void dev_cluster_done(struct dev_cluster *c);
+/* A command that outlasts others releases the lock, and takes it again before it stops a process. */
+void dev_cluster_unlock(const struct dev_cluster *c);
+int dev_cluster_lock(const struct dev_cluster *c) must_check;
+int dev_cluster_save(const struct dev_cluster *c) must_check;
+
+bool dev_cluster_has_running_brokers(const struct dev_cluster *c); /* or sidecars */
+bool dev_cluster_is_down(const struct dev_cluster *c);
 /* Prints the Kafka addresses or the admin URLs, separated by commas. */
 void dev_cluster_print_bootstrap(const struct dev_cluster *c, FILE *to);
 void dev_cluster_print_endpoints(const struct dev_cluster *c, FILE *to);

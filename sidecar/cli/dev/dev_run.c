@@ -3,12 +3,15 @@
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include "base/clock.h"
 #include "cli/dev/dev_net.h"
+#include "cli/dev/dev_settings.h"
 
 #define START_SECONDS 120
 #define POLL_NS       20000000
+#define WATCH_NS      250000000
 
 struct startup {
         struct dev_cluster *cluster;
@@ -87,11 +90,11 @@ static int start_brokers(const struct startup *s, const struct dev_programs *pro
 {
         struct dev_cluster *c = s->cluster;
         struct dev_broker *end = c->brokers + c->n_brokers;
-        int r = 0;
+        cleanup_with(dev_command_done) struct dev_command broker = {0};
+        int r = dev_settings_command(c->settings, programs->broker, "broker.yaml", &broker);
 
         for (struct dev_broker *b = c->brokers; r == 0 && b < end; b++)
-                r = start(&b->process,
-                          (const char *const[]){programs->broker, "--config", "broker.yaml", NULL});
+                r = start(&b->process, broker.argv);
         for (struct dev_broker *b = c->brokers; b < end; b++)
                 while (r == 0 && !dev_broker_is_ready(b->admin_port, c->n_brokers))
                         r = keep_waiting(s, &b->process);
@@ -128,22 +131,29 @@ static int stop_processes(const struct dev_cluster *c, bool all)
         return r;
 }
 
+static sigset_t interrupt_signals(void)
+{
+        sigset_t set;
+
+        (void)sigemptyset(&set);
+        (void)sigaddset(&set, SIGINT);
+        (void)sigaddset(&set, SIGTERM);
+        (void)sigaddset(&set, SIGHUP);
+        return set;
+}
+
 int dev_run_up(struct dev_cluster *c, const struct dev_programs *programs)
 {
-        struct startup s = {.cluster = c, .deadline_ms = clock_mono_ms() + START_SECONDS * INT64_C(1000)};
+        struct startup s = {.cluster = c,
+                            .interrupts = interrupt_signals(),
+                            .deadline_ms = clock_mono_ms() + START_SECONDS * INT64_C(1000)};
         int r;
 
-        (void)sigemptyset(&s.interrupts);
-        (void)sigaddset(&s.interrupts, SIGINT);
-        (void)sigaddset(&s.interrupts, SIGTERM);
-        (void)sigaddset(&s.interrupts, SIGHUP);
         (void)sigprocmask(SIG_BLOCK, &s.interrupts, NULL);
         /* Ctrl-C also ends the reader of a pipeline, and the cleanup must outlive it. */
         (void)signal(SIGPIPE, SIG_IGN);
 
-        r = dev_cluster_configure(c);
-        if (r == 0)
-                r = start_zookeeper(&s, programs->java);
+        r = start_zookeeper(&s, programs->java);
         if (r == 0)
                 r = start_brokers(&s, programs);
         if (r < 0)
@@ -154,6 +164,38 @@ int dev_run_up(struct dev_cluster *c, const struct dev_programs *programs)
 int dev_run_down(const struct dev_cluster *c)
 {
         return stop_processes(c, true);
+}
+
+/* Returns true after an interrupt, and false once ZooKeeper has exited. */
+static bool wait_for_end(const struct dev_cluster *c)
+{
+        const sigset_t interrupts = interrupt_signals();
+
+        while (dev_process_is_running(&c->zookeeper)) {
+                if (sigtimedwait(&interrupts, NULL, &(struct timespec){.tv_nsec = WATCH_NS}) > 0)
+                        return true;
+                /* As a container's first process, this one also inherits the brokers that a roll starts. */
+                while (waitpid(-1, NULL, WNOHANG) > 0)
+                        continue;
+        }
+        return false;
+}
+
+int dev_run_foreground(const struct dev_cluster *c)
+{
+        bool interrupted;
+        int r;
+
+        dev_cluster_unlock(c);
+        interrupted = wait_for_end(c);
+        r = dev_cluster_lock(c);
+        if (r < 0)
+                return r;
+        /* `stepdown dev down` stops ZooKeeper last, so brokers that outlive it mean that it has failed. */
+        if (!interrupted && dev_cluster_has_running_brokers(c) && !dev_process_is_running(&c->zookeeper))
+                r = fail_with_log(c, &c->zookeeper, -ESRCH, "exited");
+        /* Otherwise a later `stepdown dev up` has started what runs now. */
+        return interrupted || r < 0 ? dev_run_down(c) ?: r : 0;
 }
 
 int dev_run_stop_broker(const struct dev_broker *b)

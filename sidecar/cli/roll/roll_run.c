@@ -19,6 +19,7 @@
 #include "cli/roll/roll_check.h"
 #include "cli/roll/roll_deputy.h"
 #include "cli/roll/roll_drain.h"
+#include "cli/roll/roll_failover_core.h"
 #include "cli/roll/roll_probe.h"
 #include "cli/roll/roll_watch.h"
 #include "drain/forecaster.h"
@@ -47,6 +48,7 @@ struct run {
         char *saved;              /* what the file holds */
         enum roll_phase told[ROLL_BROKERS_MAX];
         enum roll_trouble told_trouble;
+        bool told_failover;
         int64_t away_since[ROLL_BROKERS_MAX], back_since[ROLL_BROKERS_MAX];
 };
 
@@ -172,9 +174,13 @@ static void tell_phase(struct run *run, int32_t i, enum roll_phase from)
 static void tell_trouble(struct run *run)
 {
         struct roll *roll = &run->record->roll;
+        bool is_planned = roll_failover_is_planned(roll, clock_mono_ms());
         char text[300], line[600];
 
-        if (roll->trouble == run->told_trouble)
+        if (is_planned && !run->told_failover)
+                tell(run, ROLL_UNKNOWN, ROLL_FAILOVER_TEXT);
+        run->told_failover = is_planned;
+        if (run->told_failover || roll->trouble == run->told_trouble)
                 return;
         run->told_trouble = roll->trouble;
         roll_describe_trouble(roll, text, sizeof(text));

@@ -12,6 +12,7 @@
 #include "cli/common/admin_ask.h"
 #include "cli/common/json_out.h"
 #include "cli/common/terminal.h"
+#include "cli/roll/roll_failover_core.h"
 #include "drain/drain_status.h"
 
 #define ROWS_BESIDE 6 /* lines of a terminal that the table leaves free */
@@ -76,6 +77,8 @@ static void describe_end(const struct roll_record *r, char *out, size_t size)
 
         if (r->roll.trouble >= ROLL_SLOW && r->roll.trouble <= ROLL_PROBE_FAILED && measured[0])
                 text_copy(out, size, measured);
+        else if (roll_failover_is_planned(&r->roll, clock_mono_ms()))
+                text_copy(out, size, ROLL_FAILOVER_TEXT);
         else
                 roll_describe_trouble(&r->roll, out, size);
 }
@@ -170,7 +173,7 @@ static void draw(struct roll_show *s, const struct roll_record *r)
                 format_row(r, i, s->details[i], line, sizeof(line));
                 put_line(s, w.ws_col, line);
         }
-        if (roll->trouble != ROLL_NO_TROUBLE) {
+        if (roll->trouble != ROLL_NO_TROUBLE && !roll_failover_is_planned(roll, clock_mono_ms())) {
                 roll_describe_trouble(roll, text, sizeof(text));
                 (void)snprintf(line, sizeof(line), "%s: %s", roll->state == ROLL_GOING ? "waiting" : "ending",
                                text);

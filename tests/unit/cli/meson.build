@@ -4,7 +4,7 @@ test('cli/target', system_python, args: [files('test_target_cli.py'), cli_exe, s
 test('cli/drain', system_python, args: [files('test_drain_cli.py'), cli_exe, sidecar_exe, fake_controller],
     env: test_support, suite: ['unit', 'slow'], priority: 2, timeout: 180)
 
-foreach name : ['decommission_core', 'deputy', 'json_file', 'options', 'placement', 'pod_plan_core', 'probe_core', 'protect', 'recover_core', 'roll_command', 'roll_core', 'roll_parse', 'source_core', 'state_log']
+foreach name : ['decommission_core', 'deputy', 'json_file', 'options', 'placement', 'pod_plan_core', 'probe_core', 'protect', 'recover_core', 'roll_command', 'roll_core', 'roll_failover_core', 'roll_parse', 'source_core', 'state_log']
     exe = executable('test_cli_' + name, 'test_' + name + '.c', dependencies: [cli_dep, cmocka_dep])
     test('cli/' + name, exe, suite: 'unit', protocol: 'exitcode')
 endforeach

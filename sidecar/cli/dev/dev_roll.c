@@ -1,0 +1,75 @@
+#include "cli/dev/dev_roll.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+
+#include "base/process.h"
+
+#define STATE_FILE "roll.json"
+/* The roll's commands find this program in the environment, so its path needs no quoting. */
+#define PROGRAM_VARIABLE "STEPDOWN_DEV_PROGRAM"
+#define DEV              "\"$" PROGRAM_VARIABLE "\" dev "
+
+/* It returns a broker that an interrupted roll has left drained or stopped, and leaves a finished roll alone.
+ */
+static int abort_earlier_roll(const char *program, const char *endpoints)
+{
+        const char *const argv[] = {program,    "roll",        "--abort", "--state",
+                                    STATE_FILE, "--endpoints", endpoints, NULL};
+        cleanup_with(buf_donep) struct buf out = {0};
+
+        if (access(STATE_FILE, F_OK) < 0)
+                return 0;
+        if (process_run(&(struct process_command){.argv = argv, .timeout_ms = -1}, &out) != 0)
+                return dev_fail(-EBUSY, "cannot abort the previous roll, whose record is " STATE_FILE
+                                        " in the cluster's directory");
+        return 0;
+}
+
+static char *list_endpoints(const struct dev_cluster *c)
+{
+        char *text = NULL;
+        size_t len;
+        FILE *f = open_memstream(&text, &len);
+
+        if (!f)
+                return NULL;
+        dev_cluster_print_endpoints(c, f);
+        (void)fclose(f); /* on failure, @text stays NULL */
+        return text;
+}
+
+int dev_roll(const struct dev_cluster *c)
+{
+        cleanup_with(freep) char *endpoints = list_endpoints(c);
+        char program[PATH_MAX];
+        /* Without --config, the roll would use the token and the settings of this host's own sidecar. */
+        const char *const argv[] = {program,
+                                    "roll",
+                                    "--config",
+                                    "broker-1/sidecar.yaml",
+                                    "--endpoints",
+                                    endpoints,
+                                    "--state",
+                                    STATE_FILE,
+                                    "--host-command",
+                                    "sh -c",
+                                    "--verdict",
+                                    "",
+                                    "--restart",
+                                    (DEV "restart --broker {broker} --dir ."),
+                                    "--start",
+                                    (DEV "up --dir ."),
+                                    NULL};
+        int r;
+
+        if (!endpoints || !realpath("/proc/self/exe", program) || setenv(PROGRAM_VARIABLE, program, true) < 0)
+                return dev_fail(-EIO, "cannot find this program: %s", strerror(errno));
+        dev_cluster_unlock(c);
+        r = abort_earlier_roll(program, endpoints);
+        if (r < 0)
+                return r;
+        (void)execv(program, (char *const *)argv);
+        return dev_fail(-EIO, "cannot run %s: %s", program, strerror(errno));
+}
