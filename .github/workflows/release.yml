@@ -59,6 +59,9 @@ jobs:
           for image in stepdown stepdown-zookeeper; do
             skopeo copy --all "oci-archive:$image-image-$version.tar" "docker://$REGISTRY/$image:$version"
           done
+          buildah manifest create dev
+          for archive in stepdown-dev-image-*.tar; do buildah manifest add dev "docker-archive:$archive"; done
+          buildah manifest push --all --format v2s2 dev "docker://$REGISTRY/stepdown-dev:$version"
       - env:
           GH_TOKEN: ${{ github.token }}
         run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --generate-notes ./*

@@ -87,7 +87,7 @@ class Image(unittest.TestCase):
         """tests/systemd compares those with what the programs load."""
         containerfile = (c.ROOT / "manifests" / "Containerfile").read_text(encoding="utf-8").replace("\\\n", " ")
         operations = (c.ROOT / "docs" / "operating" / "install.md").read_text(encoding="utf-8")
-        stage = containerfile.partition(" AS stepdown\n")[2]
+        stage = containerfile.partition(" AS libraries\n")[2]
         packages = re.search(r"apt-get install -y --no-install-recommends\s+([^&]*)&&", stage)[1]
         required = set(re.search(r"(?m)^# apt-get install (.*)$", operations)[1].split())
         # A host installs the Kerberos plugin if it needs it. Nobody can add it to a running pod.

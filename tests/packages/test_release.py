@@ -104,6 +104,7 @@ class Files(unittest.TestCase):
         for arch in "amd64", "arm64":
             self.assertRegex(inside[file("stepdown-image-*").name], rf"/libgnutls30@\S+arch={arch}")
             self.assertRegex(inside[file("stepdown-zookeeper-image-*").name], rf"/default-jre-headless@\S+arch={arch}")
+            self.assertRegex(inside[file(f"stepdown-dev-image-*-{arch}.tar").name], rf"/libgnutls30@\S+arch={arch}")
 
     def test_the_rpm_names_the_licences_of_its_libraries(self) -> None:
         licences = run("rpm", "-qp", "--qf", "%{LICENSE}", file("*.x86_64.rpm")).stdout.split(" AND ")

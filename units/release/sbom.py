@@ -55,27 +55,34 @@ def debian_packages(status: str) -> Iterator[Component]:
                           f"arch={package['Architecture']}&distro=debian-12&upstream={quote(source)}")
 
 
+def layer_packages(archive: tarfile.TarFile, layers: list[str]) -> Iterator[Component]:
+    """The packages of the image that consists of the members @layers, from the lowest."""
+    for name in reversed(layers):
+        with tarfile.open(fileobj=io.BytesIO(read(archive, name))) as layer:
+            if DPKG_STATUS in layer.getnames():
+                return debian_packages(read(layer, DPKG_STATUS).decode())
+    sys.exit(f"sbom: an image in {archive.name!s} has no {DPKG_STATUS}")
+
+
 def image_packages(archive: tarfile.TarFile, index: bytes) -> Iterator[Component]:
     """Covers every architecture of an OCI archive."""
-    def blob(descriptor: dict[str, Any]) -> bytes:
-        return read(archive, "blobs/" + descriptor["digest"].replace(":", "/"))
+    def member(descriptor: dict[str, str]) -> str:
+        return "blobs/" + descriptor["digest"].replace(":", "/")
 
     document = json.loads(index)
     for manifest in document.get("manifests", []):
-        yield from image_packages(archive, blob(manifest))
-    for descriptor in reversed(document.get("layers", [])):
-        with tarfile.open(fileobj=io.BytesIO(blob(descriptor))) as layer:
-            if DPKG_STATUS in layer.getnames():
-                yield from debian_packages(read(layer, DPKG_STATUS).decode())
-                return
+        yield from image_packages(archive, read(archive, member(manifest)))
     if "layers" in document:
-        sys.exit(f"sbom: an image in {archive.name!s} has no {DPKG_STATUS}")
+        yield from layer_packages(archive, [member(layer) for layer in document["layers"]])
 
 
 def contents(path: Path) -> list[Component]:
     if "-image-" in path.name:
         with tarfile.open(path) as archive:
-            return list(image_packages(archive, read(archive, "index.json")))
+            if "index.json" in archive.getnames():
+                return list(image_packages(archive, read(archive, "index.json")))
+            [image] = json.loads(read(archive, "manifest.json"))  # Docker's format
+            return list(layer_packages(archive, image["Layers"]))
     # The RPM is packed from the same tree as the tarball.
     if match := re.fullmatch(r"(.*\.(x86_64|aarch64))\.(tar\.gz|rpm)", path.name):
         with tarfile.open(path.with_name(f"{match[1]}.tar.gz")) as archive:

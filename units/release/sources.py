@@ -78,7 +78,7 @@ def lgpl_packages(image: Path) -> set[str]:
     covered, paragraphs = set(), []
     with tarfile.open(image) as archive:
         for blob in (sbom.read(archive, member.name) for member in archive if member.isfile()):
-            if blob.startswith(b"{"):  # an index, a manifest or a configuration
+            if not tarfile.is_tarfile(io.BytesIO(blob)):  # an index, a manifest or a configuration
                 continue
             with tarfile.open(fileobj=io.BytesIO(blob)) as layer:
                 for name in (member.name for member in layer if member.isfile()):
