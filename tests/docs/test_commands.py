@@ -1,6 +1,6 @@
 """Documented commands parse, use existing subcommands and flags, and run on a local cluster.
 
-tests/cluster/test_readme.py runs the README and the quickstart. tests/systemd/test_installed.py runs the
+tests/cluster/test_readme.py runs the README, and test_dev.py the quickstart. tests/systemd/test_installed.py runs the
 blocks that need systemd.
 """
 

@@ -26,6 +26,11 @@ class SafeSettings(unittest.TestCase):
         self.assert_recommended(load("units/examples/broker.yaml"), TIMEOUT, *TOPICS)
         self.assert_recommended(load("units/examples/sidecar.yaml"), *STOPS)
 
+    def test_the_man_pages(self):
+        for name, keys in ("broker", (TIMEOUT, *TOPICS)), ("sidecar", STOPS):
+            example = re.search(r"(?s)\.SH EXAMPLE\n\.nf\n(.*?)\.fi", sources()[f"docs/man/stepdown-{name}.yaml.5"])[1]
+            self.assert_recommended(yaml.safe_load(example), *keys)
+
     def test_the_installation_guide(self):
         broker, sidecar = re.findall(r"(?s)<<END\n(.*?)END", sources()["docs/operating/install.md"])
         self.assert_recommended(yaml.safe_load(broker), TIMEOUT, *TOPICS)

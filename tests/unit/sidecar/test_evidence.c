@@ -1,4 +1,4 @@
-/* What is concluded from an incomplete answer; see docs/internals/missing-facts.md. Three scripted brokers
+/* What is concluded from an incomplete answer; see docs/internals/drivers.md. Three scripted brokers
  * host one partition of topic "t", broker 1 is asked to stop, and broker 2 has supplied the view. */
 #include <errno.h>
 #include <setjmp.h>
