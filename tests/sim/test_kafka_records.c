@@ -2,6 +2,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -173,6 +174,31 @@ static void a_demotion_and_its_undo_put_no_replica_first_without_an_election(voi
         assert_first_after(DRIVER_DEMOTE_UNDO, 2);
         *p = in_sync;
         assert_first_after(DRIVER_DEMOTE_POLL, 1);
+}
+
+static bool local_stop_has_unknown_risk(const char *drain_id)
+{
+        struct fake_client *c = &clients[1];
+
+        c->ask = (struct stop_request){.before_stop = true, .local_stop = true, .main_pid = 1};
+        (void)snprintf(c->ask.drain_id, sizeof(c->ask.drain_id), "%s", drain_id);
+        c->request = (struct driver_request){
+                .op = DRIVER_DRAIN_START, .broker = 1, .ask = &c->ask, .local_stop = true};
+        (void)fake_serve(&kafka, c);
+        return step_stops_unregistered(&c->step);
+}
+
+static void an_earlier_stop_does_not_protect_a_new_process_that_was_fenced(void **state)
+{
+        (void)state;
+        kafka.now.nodes[2].lacks = 0;
+        assert_false(local_stop_has_unknown_risk("first"));
+        kafka.now.nodes[1].up = false;
+        fake_fence(&kafka, 1);
+        assert_false(local_stop_has_unknown_risk("first"));
+        clients[1].request.op = DRIVER_RESTARTED;
+        (void)fake_serve(&kafka, &clients[1]);
+        assert_true(local_stop_has_unknown_risk("second"));
 }
 
 static void undo_drain_while_behind(void)
@@ -359,6 +385,7 @@ int main(void)
                 TEST(a_demotion_neither_elects_nor_prefers_a_replica_that_is_behind),
                 TEST(a_demotion_and_its_undo_put_no_replica_first_without_an_election),
                 TEST(a_forced_demotion_prefers_the_replica_with_the_records),
+                TEST(an_earlier_stop_does_not_protect_a_new_process_that_was_fenced),
                 TEST(a_forced_demotion_of_a_silent_leader_compares_its_followers_too),
                 TEST(a_broker_that_waits_for_its_orders_can_replace_a_demoted_leader),
                 TEST(the_end_of_a_drain_puts_its_broker_first_only_with_the_records),

@@ -264,8 +264,9 @@ bool step_stops_unregistered(const struct step *s)
         /* A pod's hook knows no process, but the kubelet runs it only in a live container. */
         bool runs = ask && s->request->local_stop &&
                     (ask->main_pid > 0 || strcmp(ask->requested_by, "preStop") == 0);
-        /* That stop has accounted for its leaders, and it has not been back since. */
-        bool has_stopped = h && h->host[0] && h->ready_ms != 0 && h->synced_ms == 0;
+        /* That stop has accounted for its process. A later one may have led before it was in sync everywhere.
+         */
+        bool has_stopped = h && h->host[0] && h->ready_ms != 0 && h->synced_ms == 0 && !h->restarted;
 
         if (!runs || s->did[STEP_VIEW] != STEP_OK || !s->view->controller_available || has_stopped)
                 return false;
