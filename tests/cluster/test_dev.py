@@ -147,17 +147,19 @@ class Options(DevCase):
         self.dev("roll")
         self.assertRegex(self.setting("num.partitions"), r"\b1\b")
 
-    def start_in_the_foreground(self):
+    def start_in_the_foreground(self, *prefix):
         up = self.enterContext(subprocess.Popen(
-            [self.stepdown, "dev", "up", "--foreground", "--brokers", "1", "--dir", self.dir], stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE, text=True))
+            [*prefix, self.stepdown, "dev", "up", "--foreground", "--brokers", "1", "--dir", self.dir],
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
         self.addCleanup(up.kill)
         self.assertIn("is running", up.stdout.readline())
         return up
 
     def test_the_foreground_ends_with_a_signal_or_with_the_cluster(self):
-        up = self.start_in_the_foreground()
+        up = self.start_in_the_foreground("nohup")
+        up.send_signal(signal.SIGHUP)
         self.dev("restart", "--broker", "1")
+        self.assertIsNone(up.poll())
         up.terminate()
         self.assertEqual((up.wait(120), self.processes()), (0, {}))
 
@@ -181,6 +183,13 @@ class Options(DevCase):
         after = self.processes()
         self.assertEqual(len(after), 7)
         self.assertEqual([key for key in after if key[1] == "stepdown-broker" and after[key] == before.get(key)], [])
+
+    def test_a_roll_first_starts_a_broker_that_has_crashed(self):
+        self.dev("up")
+        self.shell("stepdown topics create orders --partitions 3")
+        os.kill(broker := self.processes()["broker-2", "stepdown-broker"], signal.SIGKILL)
+        c.wait_for("the broker has exited", lambda: not c.alive(broker, ""))
+        self.assertIn("complete: 3 brokers", self.dev("roll").stdout)
 
 
 class Defaults(DevCase):
@@ -218,7 +227,7 @@ class Defaults(DevCase):
             stepdown dev up --port 19092
             stepdown dev down""")
         self.assertRegex(out, r"port 9093 of broker 2 is in use.*--port\nstatus 1\n.*dev down first\n3\n")
-        self.assertIn("127.0.0.1:19092,127.0.0.1:19093,127.0.0.1:19094", out)
+        self.assertIn("127.0.0.1:19092,127.0.0.1:19093,127.0.0.1:19094\nRun eval", out)
 
 
 class Mistakes(DevCase):

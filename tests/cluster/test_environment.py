@@ -29,6 +29,7 @@ class Variables(unittest.TestCase):
             "STEPDOWN_ZOOKEEPER_SSL_CLIENT_ENABLE": "no TLS to ZooKeeper",
             "STEPDOWN_NUM_IO_THREADS": "sizes its own threads",
             "STEPDOWN_LISTENER_NAME_EXTERNAL_SSL_CLIENT_AUTH": "configuration file",
+            "STEPDOWN_DEV_ADVERTIZED": "unknown",
             "STEPDOWN_NOTHING_LIKE_ANY_KEY": "--help-config",
             "STEPDOWN_" + "X" * 5000: "--help-config",
             "KAFKA_ADVERTISED_LISTENERS": "use STEPDOWN_ADVERTISED_LISTENERS",

@@ -148,6 +148,11 @@ class Images(unittest.TestCase):
         self.assertIn("kept", self.logs("reader"))
         self.assertCountEqual(re.findall(r"(?m)^\d+$", self.logs("consumer")), map(str, range(1, 101)))
 
+    def test_a_variable_that_the_image_chooses_is_rejected_with_the_alternative(self):
+        self.create("wrong", {"image": DEV, "env": variables({"STEPDOWN_ADVERTISED_LISTENERS": "HOST://kafka:9092"})})
+        self.assertEqual(self.exit_code("wrong"), 1)
+        self.assertRegex(self.logs("wrong"), "remove STEPDOWN_ADVERTISED_LISTENERS.*set STEPDOWN_DEV_ADVERTISED")
+
     def test_the_ordinary_image_starts_from_variables_and_names_the_wrong_ones(self):
         self.plane.run(c.SUPPORT / "zookeeper", "start", "--dir", self.dir / "zk", "--host", NODE_ADDRESS, "--port",
                        2181, "--no-sync")

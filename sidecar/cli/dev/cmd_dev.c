@@ -70,9 +70,11 @@ static int choose_ports(const struct options *o, struct dev_cluster *c)
 /* A stored setting that the brokers reject would also fail every later start, so they check it first. */
 static int store_settings(const struct options *o, const struct dev_programs *programs, struct dev_cluster *c)
 {
-        return dev_settings_change(c->settings, &o->settings)
-                ?: dev_settings_check(c->settings, programs->broker, DEV_FIRST_BROKER_CONFIG)
-                ?: dev_cluster_save(c);
+        int r = dev_settings_change(c->settings, &o->settings);
+
+        if (r == 0)
+                r = dev_settings_check(c->settings, programs->broker, DEV_FIRST_BROKER_CONFIG);
+        return r < 0 ? r : dev_cluster_save(c);
 }
 
 static void print_running(const struct dev_cluster *c, const struct dev_image *image)
@@ -85,6 +87,11 @@ static void print_running(const struct dev_cluster *c, const struct dev_image *i
                 dev_cluster_print_bootstrap(c, stdout);
         printf("\n%s", json_object_size(c->settings) > 0 ? "Its settings are:\n" : "");
         dev_settings_print(c->settings, stdout);
+}
+
+static bool has_default_ports(const struct dev_cluster *c)
+{
+        return c->brokers[0].kafka_port == DEFAULT_PORT && c->brokers[0].admin_port == DEFAULT_ADMIN_PORT;
 }
 
 static void print_stopped(const struct dev_cluster *c)
@@ -107,14 +114,19 @@ static int up(const struct options *o, struct dev_cluster *c)
                                 o->dir, c->n_brokers);
         earlier = json_copy(c->settings);
         r = choose_ports(o, c) ?: dev_image_read(c, &image) ?: dev_config_write(c, &image);
-        /* The check also shows warnings about the environment, which a container's user would not see. */
-        if (r == 0 && (o->settings.n > 0 || o->foreground))
+        /* A container's arguments are its whole configuration, whatever an earlier one left in the volume. */
+        if (r == 0 && image.is_inside && o->foreground)
+                (void)json_object_clear(c->settings);
+        /* The check also shows the warnings about the environment, which would otherwise stay in the logs. */
+        if (r == 0 && (o->settings.n > 0 || o->foreground || o->has_default_dir))
                 r = store_settings(o, &programs, c);
         needs_roll = dev_cluster_has_running_brokers(c) && !json_equal(earlier, c->settings);
         r = r ?: dev_run_up(c, &programs);
         if (r != 0)
                 return r;
         print_running(c, &image);
+        if (o->has_default_dir && !image.is_inside && !has_default_ports(c))
+                printf("Run eval \"$(stepdown dev env)\" so that other stepdown commands find it.\n");
         if (needs_roll)
                 printf("Run stepdown dev roll to apply the change to the running brokers.\n");
         if (!o->foreground)
@@ -160,7 +172,8 @@ static int restart(const struct options *o, struct dev_cluster *c)
                 return r;
         if (o->broker > c->n_brokers)
                 return dev_fail(-EINVAL, "the cluster in %s has no broker %d", o->dir, o->broker);
-        return dev_run_stop_broker(&c->brokers[o->broker - 1]) ?: dev_config_write(c, &image) ?: dev_run_up(c, &programs);
+        r = dev_run_stop_broker(&c->brokers[o->broker - 1]) ?: dev_config_write(c, &image);
+        return r < 0 ? r : dev_run_up(c, &programs);
 }
 
 static int roll(const struct options *o, struct dev_cluster *c)

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "cli/dev/dev_settings.h"
 #include "cli/roll/roll_command.h"
 
 #define MARKER_FILE "/etc/stepdown/dev-image"
@@ -34,12 +35,22 @@ static bool take_mapped(const char *list, int n_brokers, struct dev_image *image
 
 int dev_image_read(const struct dev_cluster *c, struct dev_image *ret)
 {
+        cleanup_with(freep) char *managed = dev_settings_find_managed_variable();
         const char *mapped = getenv(VARIABLE);
         char unchanged[32];
 
         *ret = (struct dev_image){.is_inside = dev_image_is_inside()};
         if (!ret->is_inside)
                 return 0;
+        if (managed)
+                return dev_fail(-EINVAL,
+                                "remove %s: this image chooses the brokers' IDs, directories and addresses; "
+                                "set " VARIABLE " if the host's ports have other numbers",
+                                managed);
+        if (abs(c->first_port - DEV_IMAGE_CONTAINER_PORT) < c->n_brokers)
+                return dev_fail(-EINVAL,
+                                "the ports from %d are those for other containers; choose another --port",
+                                DEV_IMAGE_CONTAINER_PORT);
         if (gethostname(ret->name, sizeof(ret->name) - 1) < 0 || !command_host_is_sane(ret->name))
                 return dev_fail(-EINVAL, "the container has no usable host name; set one with --hostname");
         (void)snprintf(unchanged, sizeof(unchanged), "localhost:%d", c->first_port);

@@ -11,6 +11,9 @@
 #define PROGRAM_VARIABLE "STEPDOWN_DEV_PROGRAM"
 #define DEV              "\"$" PROGRAM_VARIABLE "\" dev "
 
+/* `env` fails after `stepdown dev down`, which the roll must not undo. */
+#define START_COMMAND (DEV "env --dir . && " DEV "up --dir .")
+
 /* It returns a broker that an interrupted roll has left drained or stopped, and leaves a finished roll alone.
  */
 static int abort_earlier_roll(const char *program, const char *endpoints)
@@ -24,6 +27,18 @@ static int abort_earlier_roll(const char *program, const char *endpoints)
         if (process_run(&(struct process_command){.argv = argv, .timeout_ms = -1}, &out) != 0)
                 return dev_fail(-EBUSY, "cannot abort the previous roll, whose record is " STATE_FILE
                                         " in the cluster's directory");
+        return 0;
+}
+
+/* The roll would reject a cluster that lacks a broker, and advise options that `stepdown dev` does not have.
+ */
+static int start_stopped_brokers(const struct dev_cluster *c, const char *program)
+{
+        const char *const argv[] = {program, "dev", "up", "--dir", ".", NULL};
+        cleanup_with(buf_donep) struct buf out = {0};
+
+        if (process_run(&(struct process_command){.argv = argv, .timeout_ms = -1}, &out) != 0)
+                return dev_fail(-ESRCH, "cannot roll the cluster in %s until all its brokers run", c->dir);
         return 0;
 }
 
@@ -60,14 +75,14 @@ int dev_roll(const struct dev_cluster *c)
                                     "--restart",
                                     (DEV "restart --broker {broker} --dir ."),
                                     "--start",
-                                    (DEV "up --dir ."),
+                                    START_COMMAND,
                                     NULL};
         int r;
 
         if (!endpoints || !realpath("/proc/self/exe", program) || setenv(PROGRAM_VARIABLE, program, true) < 0)
                 return dev_fail(-EIO, "cannot find this program: %s", strerror(errno));
         dev_cluster_unlock(c);
-        r = abort_earlier_roll(program, endpoints);
+        r = start_stopped_brokers(c, program) ?: abort_earlier_roll(program, endpoints);
         if (r < 0)
                 return r;
         (void)execv(program, (char *const *)argv);

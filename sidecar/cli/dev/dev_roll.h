@@ -4,6 +4,6 @@
 
 #include "cli/dev/dev_cluster.h"
 
-/* Aborts an unfinished roll, and replaces this process with a new one. Returns only on failure, with -errno
- * after a line on stderr. */
+/* Starts the brokers that are down, aborts an unfinished roll, and replaces this process with a new one.
+ * Returns only on failure, with -errno after a line on stderr. */
 int dev_roll(const struct dev_cluster *c) must_check;

@@ -133,12 +133,15 @@ static int stop_processes(const struct dev_cluster *c, bool all)
 
 static sigset_t interrupt_signals(void)
 {
+        struct sigaction hangup;
         sigset_t set;
 
         (void)sigemptyset(&set);
         (void)sigaddset(&set, SIGINT);
         (void)sigaddset(&set, SIGTERM);
-        (void)sigaddset(&set, SIGHUP);
+        /* A blocked signal is delivered even if it is ignored, which would defeat nohup. */
+        if (sigaction(SIGHUP, NULL, &hangup) < 0 || hangup.sa_handler != SIG_IGN)
+                (void)sigaddset(&set, SIGHUP);
         return set;
 }
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/config_environment.h"
 #include "base/process.h"
 #include "base/text.h"
 #include "cli/dev/dev_cluster.h"
@@ -11,16 +12,27 @@
 #define CHECK_MS 60000
 
 /* One value for all brokers would make them collide, or hide them from the commands of `stepdown dev`. */
+static const char *const managed_keys[] = {
+        "broker.id",        "node.id",  "listeners", "advertised.listeners", "admin.listener",
+        "admin.advertised", "log.dirs", "log.dir",   "zookeeper.connect",    NULL};
+
 static bool is_managed(const char *key)
 {
-        static const char *const keys[] = {
-                "broker.id",        "node.id",  "listeners", "advertised.listeners", "admin.listener",
-                "admin.advertised", "log.dirs", "log.dir",   "zookeeper.connect"};
-
-        for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
-                if (strcmp(key, keys[i]) == 0)
+        for (const char *const *managed = managed_keys; *managed; managed++)
+                if (strcmp(key, *managed) == 0)
                         return true;
         return false;
+}
+
+char *dev_settings_find_managed_variable(void)
+{
+        for (const char *const *managed = managed_keys; *managed; managed++) {
+                cleanup_with(freep) char *name = config_variable_name("STEPDOWN_", *managed);
+
+                if (name && getenv(name))
+                        return TAKE_PTR(name);
+        }
+        return NULL;
 }
 
 bool dev_settings_are_sound(json_t *settings)
@@ -103,7 +115,7 @@ int dev_settings_check(json_t *settings, const char *program, const char *config
         r = process_run(&(struct process_command){.argv = check.argv, .timeout_ms = CHECK_MS}, &out);
         if (r < 0)
                 return dev_fail(r, "cannot run %s: %s", program, strerror(-r));
-        return r > 0 ? dev_fail(-EINVAL, "the broker rejects its settings, so no --set was stored") : 0;
+        return r > 0 ? dev_fail(-EINVAL, "the broker rejects these settings, so nothing was changed") : 0;
 }
 
 void dev_settings_print(json_t *settings, FILE *to)
