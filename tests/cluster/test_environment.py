@@ -69,7 +69,8 @@ class AdvertisedAddress(ClusterCase):
         with open(broker.dir / "broker.yaml", "a", encoding="utf-8") as config:
             config.write(f"advertised.listeners: PLAINTEXT://{address}\n")
         broker.start(wait=False)
-        [warning] = c.wait_for("the warning", lambda: re.findall(r".*advertised-address-unreachable.*\n", broker.log), 90)
+        [warning] = c.wait_for("the warning", lambda: re.findall(r".*advertised-address-unreachable.*\n", broker.log),
+                               90)
         self.assertEqual(json.loads(warning)["address"], address)
 
 

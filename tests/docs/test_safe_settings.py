@@ -27,8 +27,9 @@ class SafeSettings(unittest.TestCase):
         self.assert_recommended(load("units/examples/sidecar.yaml"), *STOPS)
 
     def test_the_man_pages(self):
-        for name, keys in ("broker", (TIMEOUT, *TOPICS)), ("sidecar", STOPS):
-            example = re.search(r"(?s)\.SH EXAMPLE\n\.nf\n(.*?)\.fi", sources()[f"docs/man/stepdown-{name}.yaml.5"])[1]
+        for page, keys in (("docs/man/stepdown-broker.yaml.5", (TIMEOUT, *TOPICS)),
+                           ("docs/man/stepdown-sidecar.yaml.5", STOPS)):
+            example = re.search(r"(?s)\.SH EXAMPLE\n\.nf\n(.*?)\.fi", sources()[page])[1]
             self.assert_recommended(yaml.safe_load(example), *keys)
 
     def test_the_installation_guide(self):

@@ -1,7 +1,6 @@
 """One broken link replaces no leader, and a leader that is isolated hands its records over if it can."""
 
 import ctypes
-import subprocess
 import unittest
 
 import cluster as c
@@ -87,9 +86,8 @@ class BeforeTheIsrShrinks(LinkCase):
             self.write(self.leader, acks=1)
             self.drain(self.leader.id)
             self.write(self.leader, acks=1)
-            result = subprocess.run([self.cluster.build / "sidecar/cli/stepdown", "drain", f"--broker={self.leader.id}",
-                                     "--wait", "--deadline=5s", f"--endpoints={self.controller.host}:{self.controller.admin_port}"],
-                                    capture_output=True, text=True, timeout=120, check=False)
+            result = self.cluster.client("drain", self.leader.id, "--wait", "--deadline=5s", "--socket=",
+                                         "--endpoints", self.cluster.endpoints(), timeout=120)
             self.assertEqual(result.returncode, 75, result.stdout + result.stderr)
             self.assertEqual(self.drain_status(self.leader.id)["blocked"][0]["reason"], "successor_catching_up")
             self.drain(self.leader.id, force=True, reason="test")

@@ -39,21 +39,16 @@ static const struct cli_option options[] = {
 };
 
 static const struct cli_exit_row exits[] = {
-        {CLI_OK, ""},
-        {CLI_FAILED, ""},
-        {CLI_USAGE, ""},
-        {CLI_UNAVAILABLE, "roll: no broker responds"},
-        {CLI_INCOMPLETE, "roll: interrupted"},
-        {CLI_RISK, "roll: stopped because continuing is unsafe"},
-        {0, NULL},
+        {CLI_OK, ""},         {CLI_FAILED, ""}, {CLI_USAGE, ""}, {CLI_UNAVAILABLE, ""},
+        {CLI_INCOMPLETE, ""}, {CLI_RISK, ""},   {0, NULL},
 };
 
 static int choose_ports(const struct options *o, struct dev_cluster *c)
 {
-        bool is_new = c->zookeeper_port == 0;
+        bool is_new = c->zookeeper_port == 0, is_down = dev_cluster_is_down(c);
 
         /* Running brokers would keep their addresses. */
-        if (o->port && o->port != c->first_port && !dev_cluster_is_down(c))
+        if (o->port && o->port != c->first_port && !is_down)
                 return dev_fail(-EBUSY, "the cluster in %s runs on other ports; run stepdown dev down first",
                                 o->dir);
         if (o->port)
@@ -61,7 +56,7 @@ static int choose_ports(const struct options *o, struct dev_cluster *c)
         if (c->first_port == 0 && ((is_new && o->has_default_dir) || dev_image_is_inside()))
                 c->first_port = DEFAULT_PORT;
         /* The other subcommands look there if they are given no address. */
-        for (int i = 0; is_new && o->has_default_dir && i < c->n_brokers; i++)
+        for (int i = 0; is_down && o->has_default_dir && i < c->n_brokers; i++)
                 if (dev_port_reserve(DEFAULT_ADMIN_PORT + i) == 0)
                         c->brokers[i].admin_port = DEFAULT_ADMIN_PORT + i;
         return 0;

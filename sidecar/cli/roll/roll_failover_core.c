@@ -2,7 +2,7 @@
 
 bool roll_failover_is_planned(const struct roll *r, int64_t now_ms)
 {
-        if (r->state != ROLL_GOING || r->trouble != ROLL_NO_CONTROLLER ||
+        if (r->n < 2 || r->state != ROLL_GOING || r->trouble != ROLL_NO_CONTROLLER ||
             now_ms - r->trouble_ms >= ROLL_FAILOVER_MS)
                 return false;
         /* Without a controller, each broker's sight is the last one that a controller has reported. */
