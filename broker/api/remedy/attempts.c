@@ -15,8 +15,11 @@ static uint64_t hash_of(const struct attempt_key *key)
 {
         const uint32_t numbers[] = {key->kind, (uint32_t)key->partition, key->detail,
                                     (uint32_t)key->name.len};
-        uint64_t hash = add_bytes(UINT64_C(0xcbf29ce484222325), numbers, sizeof(numbers));
+        uint8_t bytes[sizeof(numbers)];
+        uint64_t hash;
 
+        memcpy(bytes, numbers, sizeof(bytes));
+        hash = add_bytes(UINT64_C(0xcbf29ce484222325), bytes, sizeof(bytes));
         hash = add_bytes(hash, key->name.data, (size_t)MAX(key->name.len, 0));
         return add_bytes(hash, key->client, strlen(key->client)) | 1;
 }
