@@ -99,16 +99,18 @@ static void format_url(const struct driver_request *q, char url[URL_SIZE])
                        host, abandoned);
 }
 
+/* Near its deadline, the controller forces moves that lose records. A caller that may decline the stop
+ * therefore names a later one, by which it has withdrawn its drain. */
+#define WITHDRAWAL_MS 60000
+
 char *api_format_ask(const struct stop_request *ask)
 {
         cleanup_with(json_decrefp) json_t *o = NULL;
 
-        o = json_pack("{s:I, s:s, s:s, s:s}", "epoch", (json_int_t)ask->epoch, "drain_id", ask->drain_id,
-                      "reason", ask->reason, "requested_by", ask->requested_by);
-        /* Near a deadline, the controller forces moves that lose records. */
-        if (o && !ask->may_decline &&
-            json_object_set_new(o, "deadline_ms", json_integer(MAX(ask->deadline_ms, INT64_C(1)))) < 0)
-                return NULL;
+        o = json_pack(
+                "{s:I, s:s, s:s, s:s, s:I}", "epoch", (json_int_t)ask->epoch, "drain_id", ask->drain_id,
+                "reason", ask->reason, "requested_by", ask->requested_by, "deadline_ms",
+                (json_int_t)(MAX(ask->deadline_ms, INT64_C(1)) + (ask->may_decline ? WITHDRAWAL_MS : 0)));
         if (o && ask->lease_ms > 0 && json_object_set_new(o, "lease_ms", json_integer(ask->lease_ms)) < 0)
                 return NULL;
         if (o && ask->replace && json_object_set_new(o, "replace", json_true()) < 0)

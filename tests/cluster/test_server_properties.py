@@ -18,7 +18,7 @@ class CheckConfig(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory:
             (Path(directory) / name).write_bytes(text if isinstance(text, bytes) else text.encode())
             return subprocess.run([c.find_build() / program, "--check-config", "--config", name], cwd=directory,
-                                  capture_output=True, text=True, timeout=60, check=False)
+                                  env={}, capture_output=True, text=True, timeout=60, check=False)
 
     def test_files_as_operators_write_them_are_valid(self):
         for text in (BASE.replace("\n", "\r\n"), "\ufeff" + BASE, BASE.replace("=", " = "), BASE.rstrip(),
