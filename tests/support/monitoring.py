@@ -63,9 +63,9 @@ def is_exported(name, metrics):
     return metrics.get(name) is False or (base != name and metrics.get(base) is True)
 
 
-# These have series only while a fault lasts or a group exists; the tests of those check them.
+# These have series only while a fault lasts, or a group or a TLS listener exists; the tests of those check them.
 TRANSIENT = {"stepdown_controller_partition_waiting", "stepdown_group_lag", "stepdown_group_members", "stepdown_protected",
-             "stepdown_drain_forecast_seconds"}
+             "stepdown_drain_forecast_seconds", "stepdown_tls_certificate_expiry_timestamp_seconds"}
 
 
 def missing(program, text):
