@@ -26,8 +26,9 @@
 - name: Check that the host is new or belongs to this cluster
   ansible.builtin.shell:
     cmd: |
+      identity=$(cat)  # Ansible fails if the script exits without reading it
       if [ -e /etc/stepdown-cluster ]; then
-          diff /etc/stepdown-cluster - >&2 && exit
+          printf '%s\n' "$identity" | diff /etc/stepdown-cluster - >&2 && exit
           echo "The playbook cannot change these. Use the previous inventory and credentials." >&2
       elif [ -e /etc/stepdown/broker.yaml ] || [ -e /var/lib/zookeeper/version-2 ]; then
           echo "This host has a broker or ZooKeeper data that the playbook did not set up. Use another host." >&2
