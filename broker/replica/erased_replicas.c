@@ -1,69 +1,26 @@
 #include "replica/erased_replicas.h"
 
-#include "wire/error.h"
-#include "wire/update_metadata.h"
-
-static void stop(struct replica_manager *m, struct partition *p)
-{
-        if (partition_stop(p, -1) != KAFKA_NONE)
-                return; /* it is offline, and serves nothing */
-        fetchers_want(fetchers_of(m->fetchers, p), p, -1, -1);
-        replica_check_waiting(p);
-}
-
-static int stop_each(struct replica_manager *m, bool (*matches)(const struct partition *, const void *),
-                     const void *argument)
-{
-        struct replica_snapshot s;
-        int r = replica_snapshot(m, &s);
-
-        if (r < 0)
-                return r;
-        for (size_t i = 0; i < s.n; i++)
-                if (matches(s.items[i], argument))
-                        stop(m, s.items[i]);
-        replica_snapshot_free(&s);
-        return 0;
-}
-
-static bool is_unlisted(const struct partition *p, const void *topics)
-{
-        return !map_get_str(topics, p->topic);
-}
-
-static bool has_id(const struct partition *p, const void *id)
-{
-        return uuid_equal(&p->topic_id, id);
-}
-
-int replica_manager_retain(struct replica_manager *m, const struct map *topics)
-{
-        return stop_each(m, is_unlisted, topics);
-}
+#include "replica/replica_fate.h"
 
 static int stop_in_topic(struct replica_manager *m, const struct update_metadata_request_topic_state *t)
 {
+        struct fate_evidence e = {.news = NEWS_TOPIC_ERASED, .topic_id = t->topic_id};
         bool is_live = false;
-        struct uuid known;
 
         for (int32_t i = 0; i < t->partition_states.n; i++) {
                 const struct update_metadata_request_partition_state *s = &t->partition_states.items[i];
-                cleanup_with(partition_unrefp) struct partition *p =
-                        s->leader == LEADER_DELETED ? replica_find(m, t->topic_name, s->partition_index)
-                                                    : NULL;
 
                 is_live |= s->leader != LEADER_DELETED;
-                /* A new topic may have the same name already. */
-                if (p && has_id(p, &t->topic_id))
-                        stop(m, p);
+                if (s->leader == LEADER_DELETED) /* it fails only if it is offline, and serves nothing */
+                        (void)replica_settle(m, t->topic_name, s->partition_index, -1, &e);
         }
 
         /* No client could read what the old leaders accept. The new topic may have fewer partitions. */
         bool is_replaced = is_live && !uuid_is_zero(&t->topic_id) &&
-                           metadata_cache_topic_id(m->metadata, t->topic_name, &known) &&
-                           !uuid_is_zero(&known) && !uuid_equal(&known, &t->topic_id);
+                           metadata_cache_topic_id(m->metadata, t->topic_name, &e.topic_id) &&
+                           !uuid_is_zero(&e.topic_id) && !uuid_equal(&e.topic_id, &t->topic_id);
 
-        return is_replaced ? stop_each(m, has_id, &known) : 0;
+        return is_replaced ? replica_settle_topic(m, t->topic_name, &e) : 0;
 }
 
 int erased_replicas_stop(struct replica_manager *m, const struct update_metadata_request *req)

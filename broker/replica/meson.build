@@ -2,7 +2,7 @@ replica_lib = static_library('replica', files(
         'erased_replicas.c', 'follower_report.c', 'sighting_core.c',
         'backlog.c', 'fetcher_threads.c', 'fetch_disk_wait.c', 'partition_load.c', 'last_records.c',
         'fetch_allowance.c', 'fetch_answer.c', 'fetch_session.c', 'fetch_session_cache.c', 'fetch_session_parts.c', 'fetcher.c', 'fetcher_lane.c',
-        'fetcher_range.c', 'fetcher_throttle.c', 'follower_core.c', 'fresh_copy_core.c', 'internal_host.c', 'internal_log.c', 'leader_core.c',
+        'fate_core.c', 'partition_fate.c', 'replica_fate.c', 'fetcher_range.c', 'fetcher_throttle.c', 'follower_core.c', 'fresh_copy_core.c', 'internal_host.c', 'internal_log.c', 'leader_core.c',
         'filling_core.c', 'metadata_answer.c', 'metadata_cache.c', 'partition.c', 'partition_ack.c',
         'partition_damage.c', 'partition_deletion.c', 'partition_fetch.c', 'partition_follow.c', 'partition_fresh_copy.c',
         'partition_isr.c', 'partition_table.c', 'purgatory.c', 'read_replica_core.c', 'repair_core.c', 'repairer.c',

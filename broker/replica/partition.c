@@ -391,17 +391,6 @@ int16_t partition_apply(struct partition *p, const struct partition_assignment *
         return error;
 }
 
-bool partition_is_unclaimed(struct partition *p, const struct uuid *topic_id, int32_t leader_epoch)
-{
-        bool unclaimed;
-
-        pthread_mutex_lock(&p->lock);
-        unclaimed = p->log && p->role == REPLICA_NONE && p->leader_epoch <= leader_epoch &&
-                    (uuid_equal(&p->topic_id, topic_id) || partition_log_is_blank(p->log));
-        pthread_mutex_unlock(&p->lock);
-        return unclaimed;
-}
-
 /* The epoch that stopped it is remembered: a LeaderAndIsr of the one before may still be on its way, and ISR
  * changes that we have not heard of behind it. */
 static void stop_locked(struct partition *p, int32_t leader_epoch)

@@ -14,6 +14,7 @@
 #include <stdatomic.h>
 
 #include "log/partition_log.h"
+#include "replica/fate_core.h"
 #include "replica/follower_core.h"
 #include "replica/leader_core.h"
 #include "replica/purgatory.h"
@@ -60,6 +61,7 @@ struct partition {
         const struct partition_env *env;
         enum internal_topic internal; /* N_INTERNAL_TOPICS: no coordinator reads it */
         _Atomic int refs;
+        bool is_reported_stray; /* control thread */
         struct purgatory_key produce_key, fetch_key;
         pthread_rwlock_t
                 reading; /* shared: reads of the log outside `lock`; exclusive: truncation and deletion */
@@ -177,11 +179,9 @@ bool partition_set_aside_foreign(struct partition *p, const struct partition_ass
                                  struct uuid *ret_old_id);
 /* Deletes the log that a fresh copy has replaced, if it is time. Long. */
 void partition_drop_set_aside(struct partition *p);
-/* Whether it neither leads nor follows, is of this topic or blank, and was named by no request of a later
- * epoch than @leader_epoch. */
-bool partition_is_unclaimed(struct partition *p, const struct uuid *topic_id, int32_t leader_epoch);
-/* Whether it is a follower in an earlier epoch than @leader_epoch. */
-bool partition_follows_before(struct partition *p, int32_t leader_epoch);
+/* What fate_core.h makes of @e. The second is for a caller that holds the lock. */
+enum fate partition_fate(struct partition *p, const struct fate_evidence *e);
+enum fate partition_fate_locked(const struct partition *p, const struct fate_evidence *e);
 /* StopReplica: lead and follow nothing; the HW stays known (KAFKA-858). @leader_epoch -1, -2: always; else
  * FENCED_LEADER_EPOCH when ours is newer; equal is accepted (KAFKA-13972). */
 int16_t partition_stop(struct partition *p, int32_t leader_epoch);

@@ -15,16 +15,6 @@ static bool follows(const struct partition *p, int32_t leader_epoch)
         return p->role == REPLICA_FOLLOWER && p->leader_epoch == leader_epoch;
 }
 
-bool partition_follows_before(struct partition *p, int32_t leader_epoch)
-{
-        bool outdated;
-
-        pthread_mutex_lock(&p->lock);
-        outdated = p->role == REPLICA_FOLLOWER && p->leader_epoch < leader_epoch;
-        pthread_mutex_unlock(&p->lock);
-        return outdated;
-}
-
 bool partition_note_isr(struct partition *p, int32_t leader_epoch, bool in_isr)
 {
         bool changed;

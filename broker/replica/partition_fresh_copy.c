@@ -107,14 +107,12 @@ int partition_check_source(struct partition *p, const struct source_report *lead
 static bool is_foreign_and_replaceable(const struct partition *p, const struct partition_assignment *a)
 {
         int32_t self = p->env->broker_id;
-        bool has_other_id = !uuid_is_zero(&p->topic_id) && !uuid_is_zero(&a->topic_id) &&
-                            !uuid_equal(&p->topic_id, &a->topic_id);
-        /* Otherwise a controller has confirmed the ID, and it is the request that may be outdated. */
-        bool is_id_from_disk = p->log && p->role == REPLICA_NONE && p->leader_epoch < 0;
-        bool is_led_without_it = a->leader >= 0 && a->leader != self && !ids_contain(a->isr, a->n_isr, self);
+        bool is_out_of_sync = a->leader >= 0 && a->leader != self && !ids_contain(a->isr, a->n_isr, self) &&
+                              ids_contain(a->replicas, a->n_replicas, self);
 
-        return has_other_id && is_id_from_disk && is_led_without_it &&
-               ids_contain(a->replicas, a->n_replicas, self);
+        return p->log && is_out_of_sync &&
+               partition_fate_locked(p, &(struct fate_evidence){.news = NEWS_OUT_OF_SYNC,
+                                                                .topic_id = a->topic_id}) == FATE_SET_ASIDE;
 }
 
 bool partition_set_aside_foreign(struct partition *p, const struct partition_assignment *a,

@@ -10,6 +10,7 @@
 #include "log/log_cut.h"
 #include "replica/backlog.h"
 #include "replica/erased_replicas.h"
+#include "replica/replica_fate.h"
 #include "replica/last_records.h"
 #include "replica/repairer.h"
 #include "wire/error.h"
@@ -378,45 +379,6 @@ struct stop {
         bool delete;
 };
 
-static int16_t delete_log(struct replica_manager *m, struct wire_str topic, int32_t index)
-{
-        char name[TOPIC_NAME_SIZE];
-        int r;
-
-        if (topic.len < 1 || topic.len >= TOPIC_NAME_SIZE)
-                return KAFKA_INVALID_TOPIC_EXCEPTION;
-        memcpy(name, topic.data, (size_t)topic.len);
-        name[topic.len] = '\0';
-        r = log_manager_delete(m->logs, name, index);
-        if (r == 0 || r == -ENOENT)
-                return KAFKA_NONE;
-        slog_error("replica-not-deleted", "cannot remove the log of a deleted replica", SL_STR("topic", name),
-                   SL_INT("partition", index), SL_ERR(r));
-        return KAFKA_STORAGE_ERROR;
-}
-
-/* The fetcher first, then the state, then those who wait (KAFKA-10371, 9198). */
-static int16_t stop_one(struct replica_manager *m, const struct stop *s)
-{
-        cleanup_with(partition_unrefp) struct partition *p = replica_find(m, s->topic, s->index);
-        int16_t error;
-
-        if (!p)
-                return s->delete ? delete_log(m, s->topic, s->index) : KAFKA_NONE;
-        error = partition_stop(p, s->leader_epoch);
-        if (error == KAFKA_FENCED_LEADER_EPOCH)
-                stale_refused(STALE_OF_LEADER);
-        if (error == KAFKA_FENCED_LEADER_EPOCH || (error != KAFKA_NONE && !s->delete))
-                return error; /* I12: a late request never deletes a newer replica (KAFKA-9539) */
-        fetchers_want(fetchers_of(m->fetchers, p), p, -1, s->leader_epoch);
-        if (s->delete) {
-                replica_remove(m, p);
-                partition_detach_log(p);
-        }
-        replica_check_waiting(p);
-        return s->delete ? delete_log(m, s->topic, s->index) : KAFKA_NONE;
-}
-
 static void stop_and_answer(struct replica_manager *m, const struct stop_replica_request *req,
                             const struct stop *s, struct stop_replica_response *ret)
 {
@@ -426,7 +388,9 @@ static void stop_and_answer(struct replica_manager *m, const struct stop_replica
 
         *e = (struct stop_replica_response_partition_error){.topic_name = s->topic,
                                                             .partition_index = s->index};
-        e->error_code = stop_one(m, s);
+        e->error_code = replica_settle(
+                m, s->topic, s->index, s->leader_epoch,
+                &(struct fate_evidence){.news = s->delete ? NEWS_DELETION_ORDERED : NEWS_STOP_ORDERED});
         (void)snprintf(line, sizeof(line),
                        "Broker %d handled StopReplica request (Delete:%s,LeaderEpoch:%d,Result:%s) from "
                        "controller %d "
@@ -505,27 +469,6 @@ int replica_manager_stop_replica(struct replica_manager *m, const struct stop_re
         return 0;
 }
 
-int replica_manager_delete_topic(struct replica_manager *m, const char *topic, const struct uuid *id)
-{
-        struct replica_snapshot s;
-        int r = replica_snapshot(m, &s);
-
-        if (r < 0)
-                return r;
-        for (size_t i = 0; i < s.n; i++) {
-                const struct partition *p = s.items[i];
-                /* A log stores its ID with its first record, and a power cut can lose it. */
-                bool is_of_topic = strcmp(p->topic, topic) == 0 &&
-                                   (uuid_is_zero(&p->topic_id) || uuid_equal(&p->topic_id, id));
-
-                if (is_of_topic &&
-                    stop_one(m, &(struct stop){wire_str(topic), p->index, -1, true}) != KAFKA_NONE)
-                        r = -EIO;
-        }
-        replica_snapshot_free(&s);
-        return log_manager_lost_logs(m->logs) ? -EIO : r;
-}
-
 /* --- UpdateMetadata --- */
 
 static void say_metadata(struct replica_manager *m, const struct update_metadata_request *req,
@@ -540,34 +483,6 @@ static void say_metadata(struct replica_manager *m, const struct update_metadata
                                                  .n_replicas = s->replicas.n,
                                                  .n_isr = s->isr.n},
                   req->controller_id, req->controller_epoch);
-}
-
-/* A replica that was reassigned away while this broker was down or had no session: nobody waits for it to be
- * deleted, and LeaderAndIsr will not name it. It goes only by what is known, never for want of knowledge: the
- * topic of its own id has this partition, with a leader, on others, and no newer request has assigned it. */
-static void drop_stray(struct replica_manager *m, const struct update_metadata_request_topic_state *t,
-                       const struct update_metadata_request_partition_state *s)
-{
-        cleanup_with(partition_unrefp) struct partition *p = NULL;
-        int16_t error;
-
-        if (ids_contain(s->replicas.items, s->replicas.n, m->options.broker_id))
-                return;
-        p = s->leader >= 0 ? replica_find(m, t->topic_name, s->partition_index) : NULL;
-        /* A broker without a session misses its StopReplica, too. It would follow for ever and never be in
-         * sync. */
-        if (p && partition_follows_before(p, s->leader_epoch))
-                (void)stop_one(m, &(struct stop){t->topic_name, s->partition_index, -1, false});
-        if (!p || uuid_is_zero(&t->topic_id) || !partition_is_unclaimed(p, &t->topic_id, s->leader_epoch))
-                return;
-        /* Then the znode was restored without this broker. Nothing was copied, so its log may be the only
-         * one. */
-        if (t->never_reassigned && !partition_log_is_blank(p->log))
-                return;
-        error = stop_one(m, &(struct stop){t->topic_name, s->partition_index, -1, true});
-        slog_notice("stray-replica", "deleting a replica that was reassigned to other brokers",
-                    SL_STR("topic", p->topic), SL_INT("partition", p->index),
-                    SL_STR("code", kafka_error_name(error)));
 }
 
 /* A follower receives no LeaderAndIsr when its leader changes the ISR. */
@@ -613,7 +528,7 @@ int replica_manager_update_metadata(struct replica_manager *m, const struct upda
                         atomic_fetch_add(&m->coordinator_changes, 1);
                 for (int32_t j = 0; j < t->partition_states.n; j++) {
                         say_metadata(m, req, t->topic_name, &t->partition_states.items[j]);
-                        drop_stray(m, t, &t->partition_states.items[j]);
+                        replica_settle_stray(m, t, &t->partition_states.items[j]);
                         note_isr(m, t->topic_name, &t->partition_states.items[j]);
                 }
         }

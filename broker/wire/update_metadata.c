@@ -11,6 +11,7 @@ static const struct wire_field update_metadata_request_partition_state_fields[] 
         FIELD(update_metadata_request_partition_state, zk_version, INT32, 0, LAST),
         ARRAY(update_metadata_request_partition_state, replicas, INT32, 0, LAST),
         ARRAY(update_metadata_request_partition_state, offline_replicas, INT32, 4, LAST, IGNORABLE),
+        FIELD(update_metadata_request_partition_state, was_removed, BOOL, 6, LAST, TAG(7300), IGNORABLE),
 };
 const struct wire_struct update_metadata_request_partition_state_wire =
         STRUCT_TABLE(update_metadata_request_partition_state);
@@ -20,7 +21,7 @@ static const struct wire_field update_metadata_request_topic_state_fields[] = {
         FIELD(update_metadata_request_topic_state, topic_id, UUID, 7, LAST, IGNORABLE),
         ARRAY_OF(update_metadata_request_topic_state, partition_states,
                  update_metadata_request_partition_state, 5, LAST),
-        FIELD(update_metadata_request_topic_state, never_reassigned, BOOL, 6, LAST, TAG(7300), IGNORABLE),
+        FIELD(update_metadata_request_topic_state, keeps_strays, BOOL, 6, LAST, TAG(7300), IGNORABLE),
 };
 const struct wire_struct update_metadata_request_topic_state_wire =
         STRUCT_TABLE(update_metadata_request_topic_state);

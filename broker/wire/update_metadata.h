@@ -19,13 +19,17 @@ struct update_metadata_request_partition_state {
         int32_t zk_version;
         WIRE_ARRAY(int32_t) replicas;
         WIRE_ARRAY(int32_t) offline_replicas; /* v4+ */
+        /* Stepdown's tagged field, v6+: a reassignment has removed the recipient, which may still have a log.
+         */
+        bool was_removed;
 };
 
 struct update_metadata_request_topic_state {
         struct wire_str topic_name;                                                  /* v5+ */
         struct uuid topic_id;                                                        /* v7+ */
         WIRE_ARRAY(struct update_metadata_request_partition_state) partition_states; /* v5+ */
-        bool never_reassigned; /* Stepdown's tagged field, v6+: since its znode was created */
+        /* Stepdown's tagged field, v6+, for release 0.6, which otherwise deletes its unassigned logs. */
+        bool keeps_strays;
 };
 
 struct update_metadata_request_endpoint {

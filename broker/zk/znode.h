@@ -90,6 +90,10 @@ struct znode_assignment {
         int32_t partition;
         int32_t *replicas, *adding, *removing; /* no id twice in replicas; adding and removing may be NULL */
         size_t n_replicas, n_adding, n_removing;
+        /* Our own key "removed_replicas": brokers that a reassignment has removed, and that may still have a
+         * log. Other programs drop it with their next write, and the logs then stay. */
+        int32_t *removed;
+        size_t n_removed;
 };
 struct znode_topic {
         struct uuid id;                      /* zero: none (versions 1, 2) */

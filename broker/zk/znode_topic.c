@@ -18,12 +18,13 @@ void znode_topic_done(struct znode_topic *t)
                 free(t->partitions[i].replicas);
                 free(t->partitions[i].adding);
                 free(t->partitions[i].removing);
+                free(t->partitions[i].removed);
         }
         free(t->partitions);
         *t = (struct znode_topic){0};
 }
 
-/* One of the three maps of partition -> ids: which member of an assignment it is. */
+/* One of the maps of partition -> ids: which member of an assignment it is. */
 struct field {
         const char *key;
         size_t ids, n;
@@ -36,6 +37,8 @@ static const struct field change_fields[] = {
          offsetof(struct znode_assignment, n_adding)},
         {"removing_replicas", offsetof(struct znode_assignment, removing),
          offsetof(struct znode_assignment, n_removing)},
+        {"removed_replicas", offsetof(struct znode_assignment, removed),
+         offsetof(struct znode_assignment, n_removed)},
 };
 
 static int32_t **field_ids(const struct field *f, struct znode_assignment *a)
@@ -68,6 +71,14 @@ static int put_map(const struct znode_topic *t, const struct field *f, bool skip
         return r < 0 ? r : buf_append_str(out, "},");
 }
 
+static bool records_removals(const struct znode_topic *t)
+{
+        for (size_t i = 0; i < t->n_partitions; i++)
+                if (t->partitions[i].n_removed > 0)
+                        return true;
+        return false;
+}
+
 int znode_topic_encode(const struct znode_topic *t, struct buf *out)
 {
         char id[UUID_TEXT_SIZE];
@@ -84,6 +95,8 @@ int znode_topic_encode(const struct znode_topic *t, struct buf *out)
         }
         if (r >= 0)
                 r = put_map(t, &change_fields[0], true, out);
+        if (r >= 0 && records_removals(t))
+                r = put_map(t, &change_fields[2], true, out);
         if (r >= 0)
                 r = buf_printf(out, "\"version\":%d}", uuid_is_zero(&t->id) ? 2 : 3);
         return r;

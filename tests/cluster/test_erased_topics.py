@@ -194,15 +194,18 @@ class ErasedTopics(ClusterCase):
         self.wait_served()
 
     def test_a_wrong_assignment_deletes_no_log(self):
-        """Not even on a broker that never saw the topic vanish."""
+        """Not even on a broker that never saw the topic vanish, or after further writes of the znode."""
         self.change_leader()
         self.erase()
         wrong = json.loads(self.assignment) | {"partitions": {p: [self.controller.id] for p in "01"}}
         self.zk.create(self.path, json.dumps(wrong).encode())
+        for _ in range(2):
+            self.zk.set(self.path, json.dumps(wrong).encode())
         self.replicas[1].kill(missed=True)
         for broker in self.replicas:
             broker.start()
         self.wait_leaders([self.controller.id] * 2)
+        c.wait_for("each reports its log", lambda: all("stray-replica-kept" in b.log for b in self.replicas))
         delete_tree(self.zk, self.path)
         self.wait_leaders([])
         self.assertTrue(all((b.dir / f"data/{self.topic}-1").exists() for b in self.replicas))

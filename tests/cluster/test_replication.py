@@ -6,7 +6,10 @@ import subprocess
 import unittest
 
 import cluster as c
+import kafka_wire as k
 from harness import ClusterCase, Load
+from kafka_link import Link
+from zk_client import ZooKeeperClient
 
 
 class Replication(ClusterCase):
@@ -144,6 +147,30 @@ class Replication(ClusterCase):
         self.cluster.wait_in_sync()
         c.wait_for("the old files are gone", lambda: not self.files(3, "away", 0))
         self.assertTrue(self.files(3, "away", 1))
+
+    def test_the_record_of_a_removal_outlives_the_controller_and_ends_when_the_replica_returns(self):
+        def recorded():
+            with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+                return json.loads(zk.get("/brokers/topics/recorded")).get("removed_replicas")
+
+        def move(rows):
+            self.ok("reassign", "--manual-assignment-json-file", self.plan("recorded", rows), "--execute")
+            self.wait_replicas("recorded", rows)
+
+        self.place("recorded", [[1, 2, 3], [1, 2, 4]])
+        with Link(self.cluster[1], 60) as link:
+            c.wait_for("a record is written", lambda: link.produce("recorded", k.batch(), acks=-1)["error"] == 0)
+        self.cluster[3].kill(missed=True)
+        move({0: [1, 2, 4], 1: [1, 2]})
+        self.assertEqual(recorded(), {"0": [3]})  # broker 4 has confirmed its deletion
+        controller = self.cluster.controller()
+        controller.stop()
+        controller.start()
+        move({1: [1, 2, 4]})
+        self.cluster[3].start()
+        c.wait_for("the old files are gone", lambda: not self.files(3, "recorded", 0))
+        move({0: [1, 2, 3]})
+        self.assertIsNone(recorded())
 
     def test_an_offline_partition_moves_when_its_crashed_broker_returns(self):
         self.place("offline", [[3]], min_isr=1)

@@ -43,6 +43,8 @@ static void check_topic(const char *s, size_t len)
         FUZZ_CHECK(znode_topic_encode(&t, &out) == 0);
         FUZZ_CHECK(znode_topic_decode((const char *)out.data, out.len, &again) == 0);
         FUZZ_CHECK(again.n_partitions == t.n_partitions && uuid_equal(&again.id, &t.id));
+        for (size_t i = 0; i < t.n_partitions; i++)
+                FUZZ_CHECK(again.partitions[i].n_removed == t.partitions[i].n_removed);
         znode_topic_done(&again);
         znode_topic_done(&t);
 }

@@ -276,11 +276,12 @@ int request_um(struct controller *c, const struct ctx_broker *to, struct ctx_par
                                         .topic_name = wire_str(sorted[i]->topic->name),
                                         .topic_id = sorted[i]->topic->id,
                                         .partition_states = {&states[i], 0},
-                                        /* A reassignment writes the znode at its start and at its end. */
-                                        .never_reassigned = sorted[i]->topic->version < 2,
+                                        .keeps_strays = true,
                                 };
                 if (fill_um(sorted[i], a, &states[i]) < 0)
                         return -ENOMEM;
+                states[i].was_removed = ids_contain(sorted[i]->removed, sorted[i]->n_removed, to->id);
+                ret->topic_states.items[ret->topic_states.n - 1].keeps_strays &= !states[i].was_removed;
                 ret->topic_states.items[ret->topic_states.n - 1].partition_states.n++;
         }
         ret->cluster_stops = shutdown_is_in_effect(&c->shutdown);

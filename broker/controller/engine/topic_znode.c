@@ -76,9 +76,11 @@ static int add_partition(struct controller *c, struct ctx_topic *t, int32_t numb
 static int change_partition(struct controller *c, struct ctx_partition *p, const struct ctx_assigned *to,
                             size_t n)
 {
+        int32_t removed[ZNODE_MAX_REPLICAS];
         int r;
 
-        r = ctx_partition_assign(&c->ctx, p, to, n);
+        r = ctx_partition_set_removed(p, removed, assignment_removals(p, to, n, removed))
+                    ?: ctx_partition_assign(&c->ctx, p, to, n);
         if (r < 0)
                 return r;
         list_remove(&p->moving);
@@ -141,12 +143,16 @@ static int follow_znode(struct controller *c, struct ctx_topic *t, const struct 
                                 .id = a->replicas[k],
                                 .adding = has(a->adding, a->n_adding, a->replicas[k]),
                                 .removing = has(a->removing, a->n_removing, a->replicas[k])};
-                if (same(p, to, a->n_replicas))
+                if (same(p, to, a->n_replicas)) {
+                        r = ctx_partition_set_removed(p, a->removed, a->n_removed);
                         continue;
+                }
                 if (!p)
                         slog_notice("partition-found", "a partition was added in ZooKeeper",
                                     SL_STR("topic", t->name), SL_INT("partition", a->partition));
                 r = follow(c, t, a->partition, to, a->n_replicas);
+                if (p && r == 0) /* an edit by another program is no proof that the records were copied */
+                        r = ctx_partition_set_removed(p, a->removed, a->n_removed);
                 if (!p && r == 0)
                         recovery_on_state_missing(c, ctx_topic_partition(t, a->partition));
         }
@@ -332,15 +338,22 @@ static void on_rewritten(struct controller *c, const struct zk_result *res, void
         finish(c, rw, res->r == 0 || res->r == -ENOENT ? res->r : -EIO);
 }
 
-static int put(struct arena *a, struct znode_assignment *out, int32_t number, const struct ctx_assigned *to,
-               size_t n)
+/* @p: NULL for a new partition. */
+static int put(struct arena *a, struct znode_assignment *out, int32_t number, const struct ctx_partition *p,
+               const struct ctx_assigned *to, size_t n)
 {
+        int32_t removed[ZNODE_MAX_REPLICAS];
+        size_t n_removed = p ? assignment_removals(p, to, n, removed) : 0;
+
         *out = (struct znode_assignment){.partition = number,
-                                         .replicas = arena_alloc(a, 3 * n, sizeof(int32_t))};
+                                         .replicas = arena_alloc(a, 3 * n + n_removed, sizeof(int32_t))};
         if (!out->replicas)
                 return -ENOMEM;
         out->adding = out->replicas + n;
         out->removing = out->adding + n;
+        out->removed = out->removing + n;
+        for (size_t i = 0; i < n_removed; i++)
+                out->removed[out->n_removed++] = removed[i];
         for (size_t i = 0; i < n; i++) {
                 out->replicas[out->n_replicas++] = to[i].id;
                 if (to[i].adding)
@@ -359,7 +372,7 @@ static int put_known(struct arena *a, struct znode_assignment *out, const struct
                 now[i] = (struct ctx_assigned){.id = p->slots[i].broker_id,
                                                .adding = p->slots[i].adding,
                                                .removing = p->slots[i].removing};
-        return put(a, out, p->number, now, p->n_slots);
+        return put(a, out, p->number, p, now, p->n_slots);
 }
 
 /* The topic as it is to be: the changes, and what is known for the others. */
@@ -378,7 +391,8 @@ static int encode(const struct ctx_topic *t, const struct topic_rewrite *rw, str
                 const struct ctx_partition *p = ctx_topic_partition(t, i);
 
                 if (k < rw->n && rw->changes[k].partition == i) {
-                        r = put(&a, &z.partitions[z.n_partitions++], i, rw->changes[k].to, rw->changes[k].n);
+                        r = put(&a, &z.partitions[z.n_partitions++], i, p, rw->changes[k].to,
+                                rw->changes[k].n);
                         k++;
                 } else if (p) {
                         r = put_known(&a, &z.partitions[z.n_partitions++], p);

@@ -63,3 +63,21 @@ bool assignment_is_cancellation(const struct ctx_assigned *now, size_t n)
                         return false;
         return true;
 }
+
+size_t assignment_removals(const struct ctx_partition *p, const struct ctx_assigned *to, size_t n,
+                           int32_t ret[ZNODE_MAX_REPLICAS])
+{
+        int32_t out = 0;
+
+        for (const struct ctx_slot *s = p->slots; s < p->slots + p->n_slots; s++) {
+                /* A broker reports success for a log that it cannot see, and the disk may return. */
+                bool is_confirmed = s->deleted && s->delete_failed == 0 && !s->dir_offline;
+
+                if (s->removing && !is_confirmed && !find(to, n, s->broker_id))
+                        ret[out++] = s->broker_id;
+        }
+        for (int32_t i = 0; i < p->n_removed && out < ZNODE_MAX_REPLICAS; i++)
+                if (!find(to, n, p->removed[i]) && !ids_contain(ret, out, p->removed[i]))
+                        ret[out++] = p->removed[i];
+        return (size_t)out;
+}

@@ -20,3 +20,8 @@ size_t assignment_finish(const struct ctx_assigned *now, size_t n, struct ctx_as
 bool assignment_targets(const struct ctx_assigned *now, size_t n, const int32_t *target, size_t target_n);
 /* Nothing new is wanted: the target is a part of what it began with, and all of that (cancellation). */
 bool assignment_is_cancellation(const struct ctx_assigned *now, size_t n);
+/* What the topic's znode must record as removed when @to becomes the assignment of @p: the brokers that have
+ * not confirmed their deletion, and after them the earlier entries, except brokers that are replicas again.
+ */
+size_t assignment_removals(const struct ctx_partition *p, const struct ctx_assigned *to, size_t n,
+                           int32_t ret[ZNODE_MAX_REPLICAS]);

@@ -31,6 +31,7 @@ static void partition_free(struct ctx_partition *p)
         free(p->isr);
         free(p->replicas);
         free(p->slots);
+        free(p->removed);
         free(p->want);
         free(p->doubt);
         list_remove(&p->moving);
@@ -257,6 +258,21 @@ static int grow(struct ctx *c, size_t more)
         return 0;
 }
 
+int ctx_partition_set_removed(struct ctx_partition *p, const int32_t *ids, size_t n)
+{
+        n = MIN(n, (size_t)ZNODE_MAX_REPLICAS);
+        int32_t *copy = n > 0 ? malloc(n * sizeof(*copy)) : NULL;
+
+        if (n > 0 && !copy)
+                return -ENOMEM;
+        for (size_t i = 0; i < n; i++)
+                copy[i] = ids[i];
+        free(p->removed);
+        p->removed = copy;
+        p->n_removed = (int32_t)n;
+        return 0;
+}
+
 static int partition_new(struct ctx *c, struct ctx_topic *t, const struct znode_assignment *a,
                          struct ctx_partition **ret)
 {
@@ -270,7 +286,7 @@ static int partition_new(struct ctx *c, struct ctx_topic *t, const struct znode_
         list_init(&p->moving);
         p->slots = calloc(a->n_replicas + 1, sizeof(*p->slots));
         p->replicas = calloc(a->n_replicas + 1, sizeof(*p->replicas));
-        if (!p->slots || !p->replicas) {
+        if (!p->slots || !p->replicas || ctx_partition_set_removed(p, a->removed, a->n_removed) < 0) {
                 partition_free(p);
                 return -ENOMEM;
         }

@@ -166,6 +166,8 @@ struct ctx_partition {
         uint16_t n_slots;
         int32_t *replicas; /* ids in assignment order (as on the wire); stands behind the slots */
         struct ctx_slot *slots;
+        int32_t *removed; /* as in struct znode_assignment */
+        int32_t n_removed;
 };
 
 struct ctx {
@@ -224,6 +226,8 @@ struct ctx_assigned {
 /* Replace the replicas of @p; what stays keeps its state. -ENOMEM, -EINVAL: nothing has changed. */
 int ctx_partition_assign(struct ctx *c, struct ctx_partition *p, const struct ctx_assigned *to, size_t n)
         must_check;
+/* Replaces p->removed with a copy of at most ZNODE_MAX_REPLICAS @ids. -ENOMEM. */
+int ctx_partition_set_removed(struct ctx_partition *p, const int32_t *ids, size_t n) must_check;
 /* One more partition of a topic that is known. -EEXIST; else as ctx_topic_add(). */
 int ctx_topic_grow(struct ctx *c, struct ctx_topic *t, const struct znode_assignment *a,
                    struct ctx_partition **ret) must_check;

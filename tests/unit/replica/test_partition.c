@@ -467,17 +467,22 @@ static void a_full_follower_takes_the_high_watermark_so_that_retention_frees_spa
         assert_int_equal(partition_retain(f->p, INT64_MAX / 2, &blocked), 1);
 }
 
+static enum fate fate_when_moved(struct partition *p, struct uuid id, int32_t leader_epoch)
+{
+        return partition_fate(p, &(struct fate_evidence){NEWS_UNASSIGNED, id, leader_epoch, true});
+}
+
 static void an_empty_replica_that_nobody_claims_belongs_to_no_topic(void **state)
 {
         struct fixture *f = *state;
         struct uuid id = topic_id_of("any");
 
-        assert_true(partition_is_unclaimed(f->p, &id, 0));
+        assert_int_equal(fate_when_moved(f->p, id, 0), FATE_DELETE);
         apply(f->p, 1, 5);
-        assert_false(partition_is_unclaimed(f->p, &id, 0));
+        assert_int_equal(fate_when_moved(f->p, id, 0), FATE_UNCHANGED);
         (void)append(f->p);
         assert_int_equal(partition_stop(f->p, -1), KAFKA_NONE);
-        assert_false(partition_is_unclaimed(f->p, &id, 9));
+        assert_int_equal(fate_when_moved(f->p, id, 9), FATE_STOP);
 }
 
 static void a_replica_is_unclaimed_only_by_a_state_that_is_no_older_than_its_own(void **state)
@@ -487,10 +492,10 @@ static void a_replica_is_unclaimed_only_by_a_state_that_is_no_older_than_its_own
         apply(f->p, 1, 5);
         (void)append(f->p);
         f->p->topic_id = topic_id_of("any");
-        assert_false(partition_is_unclaimed(f->p, &f->p->topic_id, 6));
+        assert_int_equal(fate_when_moved(f->p, f->p->topic_id, 6), FATE_UNCHANGED);
         assert_int_equal(partition_stop(f->p, -1), KAFKA_NONE);
-        assert_false(partition_is_unclaimed(f->p, &f->p->topic_id, 4));
-        assert_true(partition_is_unclaimed(f->p, &f->p->topic_id, 6));
+        assert_int_equal(fate_when_moved(f->p, f->p->topic_id, 4), FATE_UNCHANGED);
+        assert_int_equal(fate_when_moved(f->p, f->p->topic_id, 6), FATE_DELETE);
 }
 
 static void what_the_leader_deleted_goes_here_too(void **state)

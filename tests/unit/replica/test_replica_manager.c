@@ -307,7 +307,8 @@ static void metadata_names_the_new_leader_as_soon_as_the_old_one_refuses(void **
 }
 
 /* UpdateMetadata of partition 0: broker 2 leads it, on @replicas. */
-static void told_of_replicas(struct node *n, const char *id_of, const int32_t *replicas, int32_t n_replicas)
+static void told_of_replicas(struct node *n, const char *id_of, const int32_t *replicas, int32_t n_replicas,
+                             bool was_removed)
 {
         struct update_metadata_request_partition_state p;
         struct update_metadata_request_topic_state t;
@@ -321,6 +322,7 @@ static void told_of_replicas(struct node *n, const char *id_of, const int32_t *r
         p.leader_epoch = 6;
         p.replicas.items = (int32_t *)replicas;
         p.replicas.n = n_replicas;
+        p.was_removed = was_removed;
         t.topic_name = wire_str(TOPIC);
         t.topic_id = topic_id_of(id_of);
         t.partition_states.items = &p;
@@ -348,11 +350,13 @@ static void a_replica_that_went_to_others_during_its_absence_is_deleted(void **s
         assert_int_equal(produce_now(n, 1), KAFKA_NONE);
         node_stop(n);
         node_start(n);
-        told_of_replicas(n, "another topic of that name", others, 2);
+        told_of_replicas(n, "another topic of that name", others, 2, true);
         assert_true(has_log(n));
-        told_of_replicas(n, TOPIC, with_me, 2);
+        told_of_replicas(n, TOPIC, with_me, 2, true);
         assert_true(has_log(n));
-        told_of_replicas(n, TOPIC, others, 2);
+        told_of_replicas(n, TOPIC, others, 2, false);
+        assert_true(has_log(n));
+        told_of_replicas(n, TOPIC, others, 2, true);
         assert_false(has_log(n));
 }
 
@@ -363,7 +367,7 @@ static void metadata_alone_deletes_no_replica_in_use(void **state)
         struct node *n = *state;
 
         lead(n, 5);
-        told_of_replicas(n, TOPIC, others, 2);
+        told_of_replicas(n, TOPIC, others, 2, true);
         assert_true(has_log(n));
         assert_int_equal(produce_now(n, 1), KAFKA_NONE);
 }
@@ -377,7 +381,7 @@ static void a_follower_that_was_reassigned_during_a_lost_session_is_deleted(void
         for (int32_t epoch = 5; epoch <= 6; epoch++) {
                 assert_int_equal(lai(n, &(struct lai){.leader = 2, .epoch = epoch, .controller_epoch = 100}),
                                  KAFKA_NONE);
-                told_of_replicas(n, TOPIC, others, 2); /* in epoch 6: only a newer state counts */
+                told_of_replicas(n, TOPIC, others, 2, true); /* in epoch 6: only a newer state counts */
                 replica_manager_get_counts(n->rm, &counts);
                 assert_int_equal(counts.lagging, epoch == 6);
                 assert_int_equal(has_log(n), epoch == 6);
