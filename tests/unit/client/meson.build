@@ -14,3 +14,6 @@ test('client/test_client_torture', exe, suite: 'unit', protocol: 'exitcode', tim
 exe = executable('client_test_stores', 'test_stores.c', dependencies: [transport_dep, cmocka_dep])
 test('client/test_stores', exe, suite: 'unit', protocol: 'exitcode', timeout: 60,
     workdir: meson.project_source_root() / 'tests/fuzz/corpus/stores')
+
+exe = executable('client_test_stream', 'test_stream.c', dependencies: [transport_dep, cmocka_dep])
+test('client/test_stream', exe, suite: 'unit', protocol: 'exitcode', timeout: 60)
