@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <fnmatch.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -434,6 +435,9 @@ static int store_int(struct loader *l, const struct config_row *row, const char 
 
         int_bounds(row, &min, &max);
         r = properties_int64(text, min, max, &v);
+        if (r < 0 && fnmatch("*.ms", row->key, 0) == 0 && fnmatch("[0-9]*[a-zA-Z]", text, 0) == 0)
+                return loader_fail(l, "%s: '%s' is '%s', but must be milliseconds, without a unit", origin,
+                                   row->key, text);
         if (r < 0)
                 return loader_fail(
                         l, "%s: '%s' is '%s', but must be a whole number from %" PRId64 " to %" PRId64,

@@ -62,6 +62,12 @@ class DurationUnits(unittest.TestCase):
         )
         self.assertEqual((r.returncode, warnings(r)), (0, {}), r.stderr)
 
+    def test_a_key_that_takes_no_unit_says_so(self):
+        r = run("broker/stepdown-broker", "--check-config",
+                text="broker.id: 1\nzookeeper.connect: zk:2181\nlog.retention.ms: 7d\n")
+        self.assertEqual(r.returncode, 64)
+        self.assertIn("milliseconds, without a unit", r.stderr)
+
 
 if __name__ == "__main__":
     unittest.main()
