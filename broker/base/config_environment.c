@@ -10,6 +10,18 @@
 
 #define KEY_SIZE 128
 
+enum config_variable_fault {
+        VARIABLE_SOUND,       /* it sets a key, or is not meant for this program */
+        VARIABLE_UNKNOWN,     /* .key is the nearest one, or NULL */
+        VARIABLE_UNSUPPORTED, /* see .why */
+        VARIABLE_OF_KAFKA,    /* it sets .key in a Kafka image */
+};
+
+struct config_variable {
+        enum config_variable_fault fault;
+        const char *key, *why;
+};
+
 char *config_variable_name(const char *prefix, const char *key)
 {
         char *name;
@@ -79,14 +91,14 @@ static struct config_variable judge_unknown(const struct config_environment *e, 
         return v;
 }
 
-struct config_variable config_variable_judge(const struct config_environment *e, const char *name,
-                                             const char *value)
+/* Sets @key to the name's spelling as a key, unless the variable is sound. */
+static struct config_variable judge(const struct config_environment *e, const char *name, const char *value,
+                                    char key[KEY_SIZE])
 {
         const char *own = after(name, e->prefix), *why = NULL;
         const char *kafkas = e->dialect ? after(name, "KAFKA_CFG_") ?: after(name, "KAFKA_") : NULL;
         enum config_key_class kind = CONFIG_KEY_UNKNOWN;
         const struct config_row *row;
-        char key[KEY_SIZE];
 
         if ((!own && !kafkas) || describes_a_service(name, value) ||
             (own && belongs_to_another_program(e, own)))
@@ -111,13 +123,12 @@ struct config_variable config_variable_judge(const struct config_environment *e,
         return judge_unknown(e, key);
 }
 
-static void warn(const struct config_environment *e, const char *name, struct config_variable v)
+static void warn(const struct config_environment *e, const char *name, const char *key,
+                 struct config_variable v)
 {
         cleanup_with(freep) char *right = v.key ? config_variable_name(e->prefix, v.key) : NULL;
-        const char *words = after(name, e->prefix) ?: after(name, "KAFKA_CFG_") ?: after(name, "KAFKA_");
-        char key[KEY_SIZE], why[512];
+        char why[512];
 
-        spell_as_key(words ?: name, key);
         if (v.fault == VARIABLE_UNSUPPORTED)
                 (void)snprintf(why, sizeof(why), "it is not supported: %s", v.why);
         else if (right && v.fault == VARIABLE_OF_KAFKA)
@@ -135,10 +146,11 @@ void config_environment_warn(const struct config_environment *e)
         for (char **entry = environ; *entry; entry++) {
                 const char *equals = strchr(*entry, '=');
                 cleanup_with(freep) char *name = equals ? strndup(*entry, (size_t)(equals - *entry)) : NULL;
+                char key[KEY_SIZE];
                 struct config_variable v =
-                        name ? config_variable_judge(e, name, equals + 1) : (struct config_variable){0};
+                        name ? judge(e, name, equals + 1, key) : (struct config_variable){0};
 
                 if (v.fault != VARIABLE_SOUND)
-                        warn(e, name, v);
+                        warn(e, name, key, v);
         }
 }

@@ -14,20 +14,6 @@ struct config_environment {
                                NULL */
 };
 
-enum config_variable_fault {
-        VARIABLE_SOUND,       /* it sets a key, or is not meant for this program */
-        VARIABLE_UNKNOWN,     /* .key is the nearest one, or NULL */
-        VARIABLE_UNSUPPORTED, /* see .why */
-        VARIABLE_OF_KAFKA,    /* it sets .key in a Kafka image */
-};
-
-struct config_variable {
-        enum config_variable_fault fault;
-        const char *key, *why;
-};
-
-struct config_variable config_variable_judge(const struct config_environment *e, const char *name,
-                                             const char *value);
 /* Logs each variable of this process that has a fault. */
 void config_environment_warn(const struct config_environment *e);
 /* The variable that sets @key, or NULL if there is no memory. The caller frees it. */

@@ -238,10 +238,12 @@ static void declare_providers(struct writer *w)
         put(w, "config.providers", list, false);
         put(w, "config.providers." PROVIDER ".class",
             "org.apache.kafka.common.config.provider.FileConfigProvider", false);
-        json_object_foreach(w->from->settings, key, value) if (strncmp(key, "config.providers.", 17) == 0 &&
-                                                               !strstr(key, ".param.") &&
-                                                               !strpbrk(key, " \t\r\n\\=:"))
-                put(w, key, json_string_value(value), false);
+        json_object_foreach(w->from->settings, key, value)
+        {
+                if (strncmp(key, "config.providers.", 17) == 0 && !strstr(key, ".param.") &&
+                    !strpbrk(key, " \t\r\n\\=:"))
+                        put(w, key, json_string_value(value), false);
+        }
 }
 
 int client_derive(const struct client_source *from, struct buf *out, struct buf *shown, struct reason *why)

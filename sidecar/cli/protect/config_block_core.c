@@ -98,11 +98,16 @@ int config_block_join(const struct config_block *b, const json_t *operators, str
 
         r |= buf_printf(out, "%s" BEGIN ", which rewrites this block. Put your own settings outside it.\n",
                         open_line ? "\n" : "");
-        json_object_foreach(b->derived, key,
-                            value) if (!json_object_get(operators, key) && !json_object_get(b->given, key))
-                r |= write_setting(key, value, "", out);
-        json_object_foreach(b->given, key, value) if (!json_object_get(operators, key)) r |=
-                write_setting(key, value, GIVEN, out);
+        json_object_foreach(b->derived, key, value)
+        {
+                if (!json_object_get(operators, key) && !json_object_get(b->given, key))
+                        r |= write_setting(key, value, "", out);
+        }
+        json_object_foreach(b->given, key, value)
+        {
+                if (!json_object_get(operators, key))
+                        r |= write_setting(key, value, GIVEN, out);
+        }
         r |= buf_append_str(out, END "\n");
         if (b->n_after > 0)
                 r |= buf_append(out, b->outside.data + n_before, b->n_after);

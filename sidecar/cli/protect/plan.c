@@ -207,8 +207,11 @@ static int take_given(struct plan *p, json_t *given, struct reason *why)
                                   "%s sets broker.kind: %s, but this command is for Apache Kafka; check that "
                                   "sidecar with: stepdown doctor",
                                   p->names.config, kind);
-        json_object_foreach(given, key, value) if (json_object_get(p->operators, key)) return reason_set(
-                why, "%s already sets %s; change it there", p->names.config, key);
+        json_object_foreach(given, key, value)
+        {
+                if (json_object_get(p->operators, key))
+                        return reason_set(why, "%s already sets %s; change it there", p->names.config, key);
+        }
         return json_object_update(p->block.given, given) < 0 ? reason_set(why, "out of memory") : 0;
 }
 

@@ -543,8 +543,11 @@ static void what_a_check_says_is_obeyed(void **state)
         g.result[ROLL_JOB_CHECK] = ROLL_OK;
         run_until(&g, 2, ROLL_DONE);
         g.result[ROLL_JOB_CHECK] = ROLL_HARM;
+        int64_t began_ms = g.now;
+
         run_until_over(&g);
         expect_end(&g, ROLL_STOPPED, ROLL_UNSAFE, 3);
+        assert_in_range(g.now - began_ms, 0, 3 * STEP); /* the timeout would give the same ending */
         assert_null(strstr(g.log, "drain 3"));
 }
 
