@@ -13,8 +13,7 @@ static uint64_t add_bytes(uint64_t hash, const void *data, size_t len)
 
 static uint64_t hash_of(const struct attempt_key *key)
 {
-        const uint32_t numbers[] = {key->kind, (uint32_t)key->partition, key->detail,
-                                    (uint32_t)key->name.len};
+        const uint32_t numbers[] = {(uint32_t)key->partition, key->detail, (uint32_t)key->name.len};
         uint8_t bytes[sizeof(numbers)];
         uint64_t hash;
 
@@ -25,9 +24,9 @@ static uint64_t hash_of(const struct attempt_key *key)
 }
 
 /* The entry of @hash, or else a zeroed one that it may take. NULL: its bucket is full. */
-static struct attempt_entry *find(struct attempts *a, uint64_t hash, int64_t now_ms)
+static struct attempt_entry *find(struct attempts *a, enum attempt_kind kind, uint64_t hash, int64_t now_ms)
 {
-        struct attempt_entry *bucket = a->buckets[(hash >> 32) % ATTEMPTS_BUCKETS], *vacant = NULL;
+        struct attempt_entry *bucket = a->buckets[kind][(hash >> 32) % ATTEMPTS_BUCKETS], *vacant = NULL;
 
         for (struct attempt_entry *e = bucket; e < bucket + ATTEMPTS_BUCKET_SIZE; e++) {
                 if (e->hash != 0 && now_ms - e->last_ms >= ATTEMPTS_FORGET_MS)
@@ -47,7 +46,7 @@ struct attempt_count attempts_add(struct attempts *a, const struct attempt_key *
         struct attempt_entry *e;
 
         pthread_mutex_lock(&a->lock);
-        e = find(a, hash, now_ms);
+        e = find(a, key->kind, hash, now_ms);
         if (e) {
                 int64_t span_ms = e->hash == hash ? e->count.span_ms + now_ms - e->last_ms : 0;
 
@@ -66,7 +65,7 @@ bool attempts_take(struct attempts *a, const struct attempt_key *key, int32_t sp
         bool is_due;
 
         pthread_mutex_lock(&a->lock);
-        e = find(a, hash, now_ms);
+        e = find(a, key->kind, hash, now_ms);
         is_due = e && e->hash == hash && e->count.span_ms >= span_ms;
         if (is_due)
                 *e = (struct attempt_entry){0};

@@ -2,8 +2,8 @@
  * remedies' only table of clients.
  *
  * The table has a fixed size, and an entry ends after ATTEMPTS_FORGET_MS without an attempt. No entry evicts
- * another: an attempt that finds no room is not counted, and its client gets Kafka's response. Any thread may
- * call these functions. */
+ * another: an attempt that finds no room is not counted, and its client gets Kafka's response. Each kind has
+ * its own buckets, so that many consumers leave room for a producer. Any thread may call these functions. */
 #pragma once
 
 #include <pthread.h>
@@ -15,7 +15,14 @@
 #define ATTEMPTS_BUCKET_SIZE 8
 #define ATTEMPTS_FORGET_MS   5000 /* a client that has not found the leader retries sooner */
 
-enum attempt_kind { ATTEMPT_STRAY, ATTEMPT_REDIRECTED, ATTEMPT_BATCH, ATTEMPT_FORWARDED, ATTEMPT_COMMIT };
+enum attempt_kind {
+        ATTEMPT_STRAY,
+        ATTEMPT_REDIRECTED,
+        ATTEMPT_BATCH,
+        ATTEMPT_FORWARDED,
+        ATTEMPT_COMMIT,
+        N_ATTEMPT_KINDS
+};
 
 struct attempt_key {
         enum attempt_kind kind;
@@ -35,7 +42,7 @@ struct attempts { /* zeroed, apart from the lock */
                 uint64_t hash; /* 0: free */
                 int64_t last_ms;
                 struct attempt_count count;
-        } buckets[ATTEMPTS_BUCKETS][ATTEMPTS_BUCKET_SIZE];
+        } buckets[N_ATTEMPT_KINDS][ATTEMPTS_BUCKETS][ATTEMPTS_BUCKET_SIZE];
 };
 
 /* Adds an attempt, and returns the new count. It is zero if there is no room. */

@@ -80,6 +80,19 @@ static void in_a_full_table_no_count_begins_again(void **state)
                 }
 }
 
+static void one_kind_takes_no_room_from_another(void **state)
+{
+        (void)state;
+        for (int32_t p = 0; p < TOO_MANY; p++)
+                add(p, 10000);
+        for (int32_t p = 0; p < 1000; p++)
+                assert_int_equal(attempts_add(&table,
+                                              &(struct attempt_key){ATTEMPT_BATCH, PEER, wire_str("t"), p, 0},
+                                              10000)
+                                         .n,
+                                 1);
+}
+
 static void more_partitions_than_the_table_holds_are_all_taken(void **state)
 {
         bool taken[TOO_MANY] = {0};
@@ -103,6 +116,7 @@ int main(void)
                 cmocka_unit_test_setup(a_quiet_period_ends_an_entry, setup),
                 cmocka_unit_test_setup(each_part_of_the_key_counts, setup),
                 cmocka_unit_test_setup(in_a_full_table_no_count_begins_again, setup),
+                cmocka_unit_test_setup(one_kind_takes_no_room_from_another, setup),
                 cmocka_unit_test_setup(more_partitions_than_the_table_holds_are_all_taken, setup),
         };
 
