@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "api/remedy/drain_wait.h"
+#include "api/remedy/failover_wait.h"
 #include "api/remedy/forward.h"
 #include "api/guards.h"
 #include "api/remedy/relay.h"
@@ -413,10 +413,8 @@ int api_new(const struct api_env *env, struct api **ret)
         throttle_metrics_register();
         a->latency = calloc(api_n_handlers, sizeof(*a->latency));
         a->labels = calloc(api_n_handlers, sizeof(*a->labels));
-        a->drain_wait = drain_wait_new(env->control_loop, env->metadata, WAIT_FOR_DRAIN);
-        a->failover_wait = drain_wait_new(env->control_loop, env->metadata, WAIT_FOR_FAILOVER);
-        if (!a->latency || !a->labels || !a->drain_wait || !a->failover_wait ||
-            auto_create_init(&a->auto_create) < 0 ||
+        a->failover_wait = failover_wait_new(env->control_loop, env->metadata);
+        if (!a->latency || !a->labels || !a->failover_wait || auto_create_init(&a->auto_create) < 0 ||
             relay_new(env->control_loop, env->metadata, &a->relay) < 0)
                 return -ENOMEM;
         for (size_t i = 0; i < api_n_handlers; i++) {
@@ -439,8 +437,7 @@ struct api *api_free(struct api *a)
                 return NULL;
         api_control_drop(a);
         relay_free(a->relay);
-        drain_wait_free(a->drain_wait);
-        drain_wait_free(a->failover_wait);
+        failover_wait_free(a->failover_wait);
         for (size_t i = 0; a->latency && a->labels && i < api_n_handlers; i++)
                 if (a->latency[i].name)
                         metrics_unregister(&a->latency[i]);

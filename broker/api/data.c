@@ -252,7 +252,6 @@ void api_handle_produce(struct api_request *r)
         }
         r->silent = req->acks == 0;
         throttle_produce(r);
-        atomic_store_explicit(&session->has_produced, true, memory_order_relaxed);
         if (req->transactional_id.len > 0) {
                 api_guard_produce(r, produce_guarded);
                 return;

@@ -35,7 +35,7 @@ struct api_request {
         bool metered;               /* a fetch that has a quota */
         int64_t throttled_until_ms; /* 0: not throttled */
         struct loop_task task;
-        struct list queue_node; /* on api.control_queue, or in a drain_wait */
+        struct list queue_node; /* on api.control_queue, or in a failover_wait */
 };
 
 enum api_when {
@@ -88,7 +88,7 @@ struct api {
         _Atomic int64_t strays_until_ms;
         struct relay *relay;
         _Atomic int64_t produced_ms, heartbeat_ms, stray_ms, paused_until_ms;
-        struct drain_wait *drain_wait, *failover_wait;
+        struct failover_wait *failover_wait;
         pthread_mutex_t lock;
         struct auto_create auto_create; /* lock */
 };

@@ -23,7 +23,6 @@ struct api_session {
         atomic_bool paused_silent;      /* a quota has paused a Produce with acks=0 */
         _Atomic int n_silent;           /* Produce requests with acks=0 that have not ended */
         bool produces_in_turn;          /* one of them has outlasted its handler; connection's loop */
-        atomic_bool has_produced;       /* it is a producer's connection */
         atomic_bool has_validated;      /* it is a consumer's: admin clients send no OffsetForLeaderEpoch */
         _Atomic enum client_library library; /* as its ApiVersions request names it */
         _Atomic int16_t handshake_version;   /* of that request */

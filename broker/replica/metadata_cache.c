@@ -193,7 +193,6 @@ static int apply_brokers(struct metadata_cache *m, const struct update_metadata_
 {
         int32_t n = MAX(req->live_brokers.n, 0);
         struct metadata_broker *brokers = calloc((size_t)n + 1, sizeof(*brokers));
-        bool moving = false;
 
         if (!brokers)
                 return -ENOMEM;
@@ -204,7 +203,6 @@ static int apply_brokers(struct metadata_cache *m, const struct update_metadata_
                 brokers[i].id = b->id;
                 brokers[i].is_stepdown = b->is_stepdown;
                 brokers[i].draining = b->draining;
-                moving |= b->draining && !b->drained;
                 if (b->drained)
                         brokers[i].drained_ms =
                                 before && before->drained_ms > 0 ? before->drained_ms : clock_mono_ms();
@@ -215,14 +213,7 @@ static int apply_brokers(struct metadata_cache *m, const struct update_metadata_
         free(m->brokers);
         m->brokers = brokers;
         m->n_brokers = n;
-        if (!moving || m->drain_began_ms == 0)
-                m->drain_began_ms = moving ? clock_mono_ms() : 0;
         return apply_endpoints(m, req);
-}
-
-int64_t metadata_cache_drain_began_ms(struct metadata_cache *m)
-{
-        return m->drain_began_ms;
 }
 
 static void copy_ids(int32_t **at, const int32_t *ids, int32_t n)

@@ -143,6 +143,3 @@ int metadata_cache_each_topic(struct metadata_cache *m,
 
 /* Kafka's rule for names: 1–249 of [a-zA-Z0-9._-], not "." or "..". */
 bool topic_name_valid(struct wire_str name);
-
-/* The clock_mono_ms() since which a draining broker has had leaders left; 0 if none has. */
-int64_t metadata_cache_drain_began_ms(struct metadata_cache *m);

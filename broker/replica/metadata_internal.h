@@ -39,8 +39,7 @@ struct metadata_cache {
         struct buf suspect_endpoints;    /* struct cached_endpoint; the inter-broker one has no name */
         struct metadata_broker *brokers; /* ascending by id */
         int32_t n_brokers;
-        _Atomic int64_t drain_began_ms; /* read without the lock */
-        struct buf endpoints;           /* struct cached_endpoint, of all listeners */
+        struct buf endpoints; /* struct cached_endpoint, of all listeners */
         uint64_t topics_version;
         struct metadata_progress progress;
         struct map *topics;    /* name -> struct cached_topic */

@@ -80,15 +80,17 @@ class Forwarding(Case):
                 self.assertIn(answer["error"], (NOT_LEADER, FENCED_EPOCH), software)
                 self.assertEqual(answer["preferred"], -1)
 
-    def test_only_franz_go_gets_another_error_for_an_old_epoch(self):
+    def test_franz_go_keeps_its_epoch_although_its_fetch_takes_hints(self):
         topic_id = self.link.metadata([self.topic], version=12)["topics"][0]["id"]
         self.hand_over()
         self.undo(1)  # only a follower compares epochs, and broker 2 is one when leadership has returned
         c.wait_for("leadership returns", lambda: self.link.offset(self.topic, -1)[0] == 0)
         self.assertEqual(self.produce(acks=-1)["error"], 0)
-        for software, expected in (("kgo", NOT_LEADER), *((name, FENCED_EPOCH) for name in OTHER_LIBRARIES)):
-            with Link(self.cluster[2], 60).introduce(software) as link:
-                self.assertEqual(link.fetch(topic_id, 0, version=16, epoch=0)["error"], expected, software)
+        for software in ("kgo", *OTHER_LIBRARIES):
+            for broker, error in ((1, 0), (2, NOT_LEADER)):
+                with Link(self.cluster[broker], 60).introduce(software) as link:
+                    answer = link.fetch(topic_id, 0, version=16, epoch=0)
+                self.assertEqual(answer["error"], error if software == "kgo" else FENCED_EPOCH, software)
 
     def test_each_of_many_partitions_is_redirected_twice(self):
         self.place("many", [[1, 2]] * 300, min_isr=1)
@@ -195,15 +197,6 @@ class Leaving(Case):
 
 class UnfinishedDrain(Case):
     config = Forwarding.config
-
-    def test_a_consumers_metadata_waits_briefly_for_the_end_of_the_drain(self):
-        self.place("unmovable", [[1]], min_isr=1)
-        with Link(self.cluster[3], 60).introduce("sarama") as link:
-            start = time.monotonic()
-            self.drain(1)
-            c.wait_for("a response names the new leader",
-                       lambda: link.metadata([self.topic])["topics"][0]["partitions"][0]["leader"] == 2, interval=0.02)
-            self.assertGreater(time.monotonic() - start, 0.19)
 
 
 class StoppingCoordinator(Case):

@@ -8,19 +8,14 @@
  * follows a second redirect. Others request metadata only after an error. */
 #define REDIRECTS_MAX 2
 
-static bool lacks_hints(const struct api_request *r)
-{
-        return r->header.api_version >= FETCH_READ_REPLICA_VERSION &&
-               r->header.api_version < FETCH_ENDPOINTS_VERSION;
-}
-
 static bool may_redirect(const struct api_request *r, const struct moved_partition *p)
 {
         if (p->reads_from_followers)
                 return remedy_applies(r, REMEDY_RACK_REDIRECT);
         /* The new leader must accept the consumer's epoch. One without epochs may keep its preferred replica
          * for minutes, even after that broker has failed. */
-        return p->keeps_epoch && forward_is_open(r->api) && remedy_applies(r, REMEDY_REDIRECT);
+        return p->keeps_epoch && r->header.api_version < FETCH_ENDPOINTS_VERSION && forward_is_open(r->api) &&
+               remedy_applies(r, REMEDY_REDIRECT);
 }
 
 static bool take_redirect(struct api_request *r, const struct moved_partition *p, int32_t index)
@@ -41,16 +36,14 @@ static void on_moved(const struct moved_partition *p, struct fetch_response_part
             take_redirect(r, p, out->partition_index)) {
                 out->error_code = KAFKA_NONE;
                 out->preferred_read_replica = p->leader;
-        } else if (r->header.api_version >= FETCH_ENDPOINTS_VERSION && forward_is_open(r->api) &&
-                   remedy_applies(r, REMEDY_HINT_ERROR)) {
-                out->error_code = KAFKA_NOT_LEADER_OR_FOLLOWER;
         }
 }
 
 void remedy_prepare_fetch(struct api_request *r, struct replica_call *call)
 {
-        call->keeps_epoch =
-                r->api->env.forwarding_ms > 0 && lacks_hints(r) && remedy_applies(r, REMEDY_OLD_EPOCH);
+        call->keeps_epoch = r->api->env.forwarding_ms > 0 &&
+                            r->header.api_version >= FETCH_READ_REPLICA_VERSION &&
+                            remedy_applies(r, REMEDY_OLD_EPOCH);
         call->on_moved = on_moved;
 }
 

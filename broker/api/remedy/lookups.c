@@ -1,5 +1,5 @@
 /* The remedies for Metadata and FindCoordinator. */
-#include "api/remedy/drain_wait.h"
+#include "api/remedy/failover_wait.h"
 #include "api/remedy/remedy.h"
 #include "api/session.h"
 #include "base/clock.h"
@@ -65,7 +65,7 @@ static bool names_suspect(const struct api_request *r, const struct find_coordin
 
 static bool hold_in_failover(struct api_request *r)
 {
-        return remedy_applies(r, REMEDY_HOLD_IN_FAILOVER) && drain_wait_hold(r->api->failover_wait, r);
+        return remedy_applies(r, REMEDY_HOLD_IN_FAILOVER) && failover_wait_hold(r->api->failover_wait, r);
 }
 
 bool remedy_hold_coordinator(struct api_request *r, const struct find_coordinator_response *res)
@@ -75,15 +75,8 @@ bool remedy_hold_coordinator(struct api_request *r, const struct find_coordinato
 
 bool remedy_hold_metadata(struct api_request *r)
 {
-        const struct metadata_request *req = r->body;
-
-        if (metadata_cache_names_suspect(r->api->env.metadata, req, r->header.api_version) &&
-            hold_in_failover(r))
-                return true;
-        /* A producer's acknowledgements would queue behind the response. */
-        return req->topics.n > 0 && r->api->env.forwarding_ms > 0 &&
-               !atomic_load(&r->session->has_produced) && remedy_applies(r, REMEDY_HOLD_IN_DRAIN) &&
-               drain_wait_hold(r->api->drain_wait, r);
+        return metadata_cache_names_suspect(r->api->env.metadata, r->body, r->header.api_version) &&
+               hold_in_failover(r);
 }
 
 void remedy_amend_metadata(struct api_request *r, struct metadata_response *res)

@@ -15,23 +15,18 @@ static const unsigned recipients[N_REMEDIES] = {
          * immediately. The old leader therefore names the new one as that. A Java consumer up to 3.2 can
          * apply this so late that it stalls for five minutes (KAFKA-14379). Test: test_forwarding.py. */
         [REMEDY_REDIRECT] = SARAMA,
-        /* It keeps its leader epoch after a redirect, so brokers accept that until an unclean election.
-         * Test: test_forwarding.py. */
-        [REMEDY_OLD_EPOCH] = SARAMA,
+        /* sarama keeps its leader epoch after a redirect. franz-go 1.22 ignores the leader hint that comes
+         * with FENCED_LEADER_EPOCH, and can then wait five seconds for metadata. Brokers therefore accept
+         * their old epochs until an unclean election. Test: test_forwarding.py. */
+        [REMEDY_OLD_EPOCH] = SARAMA | FRANZ_GO,
         /* A consumer with a rack can keep its preferred replica despite errors, so a follower that must not
          * serve it names the leader. That is harmless later too, because the named broker then serves or
          * redirects as a follower, with the old epoch too. Test: test_follower_reads.py. */
         [REMEDY_RACK_REDIRECT] = EVERY_CLIENT,
-        /* franz-go 1.22 follows a fetch's leader hint only with NOT_LEADER_OR_FOLLOWER, so it gets that
-         * instead of FENCED_LEADER_EPOCH. Test: test_forwarding.py. */
-        [REMEDY_HINT_ERROR] = FRANZ_GO,
         /* sarama and franz-go notice a closed connection only when they next use it, and then back off.
          * kafkajs 2.2 sleeps for five seconds on a broker without partitions. Metadata therefore omits a
          * drained broker. Test: test_forwarding.py. */
         [REMEDY_OMIT_DRAINED] = SARAMA | FRANZ_GO | KAFKAJS,
-        /* Their consumers request metadata once, when the first partition has moved. The response waits up to
-         * 200 ms until it can omit the broker. Test: test_forwarding.py. */
-        [REMEDY_HOLD_IN_DRAIN] = SARAMA | FRANZ_GO | KAFKAJS,
         /* librdkafka waits a second if Metadata or FindCoordinator still names a crashed broker. The response
          * waits for the failover, which no client can tell from latency. Test: test_failover_clients.py. */
         [REMEDY_HOLD_IN_FAILOVER] = EVERY_CLIENT,

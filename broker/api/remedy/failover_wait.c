@@ -1,25 +1,20 @@
-#include "api/remedy/drain_wait.h"
+#include "api/remedy/failover_wait.h"
 
 #include "base/clock.h"
 #include "replica/metadata_failover.h"
 
 #define POLL_MS 5
 
-struct drain_wait {
+struct failover_wait {
         struct loop *loop;
         struct metadata_cache *metadata;
-        enum wait_cause cause;
         struct list held; /* of struct api_request; on the loop */
         struct loop_timer *timer;
 };
 
-static bool is_worth_waiting(const struct drain_wait *w)
+static bool is_worth_waiting(const struct failover_wait *w)
 {
-        int64_t began_ms = metadata_cache_drain_began_ms(w->metadata);
-
-        if (w->cause == WAIT_FOR_FAILOVER)
-                return clock_mono_ms() < metadata_cache_suspect_until_ms(w->metadata);
-        return began_ms > 0 && clock_mono_ms() < began_ms + DRAIN_WAIT_MS;
+        return clock_mono_ms() < metadata_cache_suspect_until_ms(w->metadata);
 }
 
 static void resume(void *userdata)
@@ -32,7 +27,7 @@ static void resume(void *userdata)
                 r->handler->handle(r);
 }
 
-static void release_all(struct drain_wait *w)
+static void release_all(struct failover_wait *w)
 {
         list_for_each_safe (node, next, &w->held) {
                 struct api_request *r = list_entry(node, struct api_request, queue_node);
@@ -44,7 +39,7 @@ static void release_all(struct drain_wait *w)
 
 static int on_timer(struct loop *l, void *userdata)
 {
-        struct drain_wait *w = userdata;
+        struct failover_wait *w = userdata;
 
         (void)l;
         if (is_worth_waiting(w))
@@ -57,7 +52,7 @@ static int on_timer(struct loop *l, void *userdata)
 static void enqueue(void *userdata)
 {
         struct api_request *r = userdata;
-        struct drain_wait *w = r->net->userdata;
+        struct failover_wait *w = r->net->userdata;
 
         list_push_back(&w->held, &r->queue_node);
         if (!w->timer && loop_add_timer(w->loop, on_timer, w, &w->timer) < 0)
@@ -66,7 +61,7 @@ static void enqueue(void *userdata)
                 loop_timer_arm(w->timer, POLL_MS, 0);
 }
 
-bool drain_wait_hold(struct drain_wait *w, struct api_request *r)
+bool failover_wait_hold(struct failover_wait *w, struct api_request *r)
 {
         if (r->yielded || !is_worth_waiting(w))
                 return false;
@@ -76,17 +71,16 @@ bool drain_wait_hold(struct drain_wait *w, struct api_request *r)
         return true;
 }
 
-struct drain_wait *drain_wait_new(struct loop *l, struct metadata_cache *metadata, enum wait_cause cause)
+struct failover_wait *failover_wait_new(struct loop *l, struct metadata_cache *metadata)
 {
-        struct drain_wait *w = malloc(sizeof(*w));
+        struct failover_wait *w = malloc(sizeof(*w));
 
         if (w)
-                *w = (struct drain_wait){
-                        .loop = l, .metadata = metadata, .cause = cause, .held = LIST_INIT(w->held)};
+                *w = (struct failover_wait){.loop = l, .metadata = metadata, .held = LIST_INIT(w->held)};
         return w;
 }
 
-struct drain_wait *drain_wait_free(struct drain_wait *w)
+struct failover_wait *failover_wait_free(struct failover_wait *w)
 {
         if (!w)
                 return NULL;
