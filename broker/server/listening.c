@@ -82,7 +82,15 @@ int listening_prepare(struct listening *l, const struct broker_config *c, struct
 
 static struct tls_demands demands_on(const struct listening *l, size_t i)
 {
-        return (struct tls_demands){l->config->items[i].advertised.host, i == l->config->inter_broker};
+        const struct named_listener *n = &l->config->items[i];
+        const char *client_auth = n->settings.tls.client_auth;
+        bool is_between_brokers = i == l->config->inter_broker;
+
+        return (struct tls_demands){.host = n->advertised.host,
+                                    .shares_trust_store = is_between_brokers,
+                                    .as_server = true,
+                                    .as_client = is_between_brokers && is_set(client_auth) &&
+                                                 strcasecmp(client_auth, "none") != 0};
 }
 
 int listening_check_certificates(const struct listening *l, struct reason *why)

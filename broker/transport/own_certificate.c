@@ -36,6 +36,12 @@ unsigned own_certificate_faults(gnutls_certificate_credentials_t own, const char
                 faults |= CERTIFICATE_EARLY;
         if (host && !gnutls_x509_crt_check_hostname(chain[0], host))
                 faults |= CERTIFICATE_MISNAMED;
+        if (!certificate_is_pinned(chain[0], own)) { /* otherwise peers ignore its purposes */
+                if (!certificate_has_purpose(chain[0], GNUTLS_KP_TLS_WWW_SERVER))
+                        faults |= CERTIFICATE_NOT_FOR_SERVERS;
+                if (!certificate_has_purpose(chain[0], GNUTLS_KP_TLS_WWW_CLIENT))
+                        faults |= CERTIFICATE_NOT_FOR_CLIENTS;
+        }
         for (unsigned i = 0; i < n; i++)
                 gnutls_x509_crt_deinit(chain[i]);
         gnutls_free(chain);
@@ -46,12 +52,17 @@ int own_certificate_explain(unsigned faults, const char *host, struct reason *wh
 {
         if (faults & CERTIFICATE_UNTRUSTED)
                 return reason_set(
-                        why, "the trust store does not accept this broker's certificate; add its CA there");
+                        why, "the trust store does not accept this broker's certificate; add its CA there, "
+                             "or reissue it if it is signed with SHA-1");
         if (faults & CERTIFICATE_MISNAMED)
                 return reason_set(why,
                                   "the certificate lacks the advertised host %.256s; add that to its subject "
                                   "alternative names",
                                   host);
+        if (faults & (CERTIFICATE_NOT_FOR_SERVERS | CERTIFICATE_NOT_FOR_CLIENTS))
+                return reason_set(why,
+                                  "the certificate lacks the extended key usage %s; reissue it with that",
+                                  faults & CERTIFICATE_NOT_FOR_SERVERS ? "serverAuth" : "clientAuth");
         if (faults & CERTIFICATE_EXPIRED)
                 return reason_set(why, "the certificate or its issuer has expired; renew it");
         if (faults & CERTIFICATE_EARLY)

@@ -10,6 +10,8 @@ enum certificate_fault {
         CERTIFICATE_EXPIRED = 1 << 1,
         CERTIFICATE_EARLY = 1 << 2,
         CERTIFICATE_MISNAMED = 1 << 3,
+        CERTIFICATE_NOT_FOR_SERVERS = 1 << 4,
+        CERTIFICATE_NOT_FOR_CLIENTS = 1 << 5,
 };
 
 /* A set of enum certificate_fault. @host NULL: any name will do. A missing certificate is untrusted. */

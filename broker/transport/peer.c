@@ -19,8 +19,7 @@ static void certificate_freep(gnutls_x509_crt_t *c)
         gnutls_x509_crt_deinit(*c);
 }
 
-/* A certificate without the extension has every purpose. */
-static bool has_purpose(gnutls_x509_crt_t c, const char *purpose)
+bool certificate_has_purpose(gnutls_x509_crt_t c, const char *purpose)
 {
         for (unsigned i = 0;; i++) {
                 char oid[256];
@@ -61,7 +60,7 @@ static const char *chain_problem(gnutls_session_t s, gnutls_x509_crt_t leaf, boo
         if (status & GNUTLS_CERT_SIGNER_NOT_FOUND)
                 return "is not signed by a trusted CA; check ssl.truststore.location, where a private key's "
                        "chain does not count";
-        if (!has_purpose(leaf, is_client ? GNUTLS_KP_TLS_WWW_CLIENT : GNUTLS_KP_TLS_WWW_SERVER))
+        if (!certificate_has_purpose(leaf, is_client ? GNUTLS_KP_TLS_WWW_CLIENT : GNUTLS_KP_TLS_WWW_SERVER))
                 return is_client ? "lacks the extended key usage clientAuth"
                                  : "lacks the extended key usage serverAuth";
         if (status & GNUTLS_CERT_INSECURE_ALGORITHM)

@@ -13,3 +13,5 @@ const char *peer_certificate_problem(gnutls_session_t s, gnutls_certificate_cred
 bool peer_problem_is_expiry(const char *problem);
 /* Whether @c itself is in the trust list. */
 bool certificate_is_pinned(gnutls_x509_crt_t c, gnutls_certificate_credentials_t trust);
+/* Whether @c has the extended key usage with the OID @purpose. One without that extension has them all. */
+bool certificate_has_purpose(gnutls_x509_crt_t c, const char *purpose);

@@ -102,7 +102,9 @@ static unsigned faults_of(const struct tls_context *c, const struct credentials 
 {
         unsigned faults = own_certificate_faults(k->x509, c->skips_host ? NULL : d->host);
 
-        return d->shares_trust_store ? faults : faults & ~(unsigned)CERTIFICATE_UNTRUSTED;
+        return faults & ~((d->shares_trust_store ? 0U : CERTIFICATE_UNTRUSTED) |
+                          (d->as_server ? 0U : CERTIFICATE_NOT_FOR_SERVERS) |
+                          (d->as_client ? 0U : CERTIFICATE_NOT_FOR_CLIENTS));
 }
 
 static unsigned current_faults(struct tls_context *c, const struct tls_demands *d)

@@ -29,8 +29,9 @@ struct tls_context *tls_context_free(struct tls_context *c); /* its sessions may
 
 /* What peers require of a context's own certificate, besides valid dates. */
 struct tls_demands {
-        const char *host;        /* as they know it, or NULL */
-        bool shares_trust_store; /* they verify it with a trust store like its own */
+        const char *host;          /* as they know it, or NULL */
+        bool shares_trust_store;   /* they verify it with a trust store like its own */
+        bool as_server, as_client; /* the roles in which it is presented to them */
 };
 
 /* 0, or -EINVAL with a reason if peers would reject its certificate. */

@@ -29,9 +29,10 @@ class Renewal(ClusterCase):
         self.broker.signal(signal.SIGHUP)
         c.wait_for("it reloads", lambda: self.served() == certificate.read_text())
 
-    def check(self):
+    def check(self, *options):
         return subprocess.run([self.cluster.build / "broker/stepdown-broker", "--check-config", "--config",
-                               self.broker.dir / "broker.yaml"], capture_output=True, text=True, check=False)
+                               self.broker.dir / "broker.yaml", *options],
+                              capture_output=True, text=True, check=False)
 
     def rejections(self, cause):
         return re.findall(f'tls-reload-failed.*"SASL_SSL".*{cause}', self.broker.log)
@@ -51,6 +52,13 @@ class Renewal(ClusterCase):
     def test_a_certificate_for_another_host_is_rejected(self):
         self.cluster.ca.issue("broker1", names="DNS:elsewhere.invalid")
         self.assert_rejected("lacks the advertised host 127.0.0.1")
+
+    def test_a_certificate_needs_only_the_purposes_that_it_serves(self):
+        self.cluster.ca.issue("broker1", purposes="clientAuth")
+        self.assert_rejected("lacks the extended key usage serverAuth")
+        self.cluster.ca.issue("broker1", purposes="serverAuth")
+        self.assertEqual(self.check().returncode, 0)
+        self.assertIn("clientAuth", self.check("--set", "listener.name.sasl_ssl.ssl.client.auth=required").stderr)
 
     def test_an_expired_certificate_is_rejected(self):
         self.cluster.ca.issue("broker1", starts_in_s=-3 * 86400)

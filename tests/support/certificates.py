@@ -17,11 +17,12 @@ class Authority:
         clock = ["faketime", "-f", f"{shift_s:+}"] if shift_s else []
         return subprocess.run([*clock, "openssl", *map(str, command)], check=True, capture_output=True, **options)
 
-    def issue(self, name, days=2, names="IP:127.0.0.1,DNS:localhost", starts_in_s=0):
+    def issue(self, name, days=2, names="IP:127.0.0.1,DNS:localhost", starts_in_s=0, purposes=None):
         """(certificate, key) for server or client at 127.0.0.1 and localhost."""
         cert, key = self.folder / f"{name}.pem", self.folder / f"{name}.key"
         request = self._run("req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj",
-                            f"/CN={name}", "-addext", f"subjectAltName={names}", "-keyout", key)
+                            f"/CN={name}", "-addext", f"subjectAltName={names}", "-keyout", key,
+                            *(("-addext", f"extendedKeyUsage={purposes}") if purposes else ()))
         self._run("x509", "-req", "-CA", self.cert, "-CAkey", self.key, "-days", days, "-copy_extensions", "copy",
                   "-out", cert, input=request.stdout, shift_s=starts_in_s)
         return cert, key
