@@ -44,6 +44,10 @@ class Plaintext(Case):
         self.assert_finding("znode_access", "ok")
         self.assertIn("ACL denies access", self.cluster.client("users", "list", *where).stderr)
         self.cluster.create_topic("later", 1, 1)
+        self.assert_finding("znode_access", "ok", "1 of 1 topics")
+        self.restart({"zookeeper.set.acl": False})
+        self.cluster.create_topic("open", 1, 1)
+        self.assert_finding("znode_access", "warning", "/brokers/topics/open")
 
 
 class Secured(Case):

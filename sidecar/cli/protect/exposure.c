@@ -8,6 +8,7 @@
 #include "zk/znode.h"
 
 #define TIMEOUT_MS 5000
+#define TOPICS_MAX ((size_t)500) /* each costs ZooKeeper a transaction */
 #define ZNODES     "znode_access"
 #define LISTENERS  "listener_access"
 
@@ -23,27 +24,44 @@ static int try_creation(struct zk_admin *z, const char *parent)
         return zk_admin_multi(z, twice, ARRAY_SIZE(twice));
 }
 
+/* Otherwise it has added its finding. */
+static bool is_closed(struct zk_admin *z, const char *parent, struct findings *f)
+{
+        int r = try_creation(z, parent);
+
+        if (r == -EEXIST)
+                findings_add(f, ZNODES, FINDING_WARNING,
+                             "set zookeeper.digest.file and zookeeper.set.acl, and then protect the existing "
+                             "znodes",
+                             "a client without a password can change the znodes below %s/", parent);
+        else if (r != -EPERM && r != -ENOENT)
+                findings_add(f, ZNODES, FINDING_UNKNOWN, "", "%s", zk_admin_error(z));
+        return r == -EPERM || r == -ENOENT;
+}
+
 static void examine_znodes(struct zk_admin *z, struct findings *f)
 {
         static const char *const parents[] = {
                 "", ZNODE_DELETE_TOPICS, ZNODE_TOPICS, ZNODE_BROKER_IDS, ZNODE_CONFIG_TOPICS, ZNODE_USERS};
+        cleanup_with(arena_donep) struct arena a = {0};
+        char **topics, path[ZNODE_PATH_SIZE];
+        size_t n, tried;
 
-        findings_add(f, ZNODES, FINDING_OK, "", "ZooKeeper rejects changes without a password");
-        for (size_t i = 0; i < ARRAY_SIZE(parents); i++) {
-                int r = try_creation(z, parents[i]);
-
-                if (r == -EPERM || r == -ENOENT)
-                        continue;
-                if (r == -EEXIST)
-                        findings_add(f, ZNODES, FINDING_WARNING,
-                                     "set zookeeper.digest.file and zookeeper.set.acl, and protect the "
-                                     "existing znodes",
-                                     "a client without a password can change the znodes below %s/",
-                                     parents[i]);
-                else
-                        findings_add(f, ZNODES, FINDING_UNKNOWN, "", "%s", zk_admin_error(z));
+        for (size_t i = 0; i < ARRAY_SIZE(parents); i++)
+                if (!is_closed(z, parents[i], f))
+                        return;
+        /* A znode inherits no ACL, so a topic is open if it was created without zookeeper.set.acl. */
+        if (zk_admin_children(z, ZNODE_TOPICS, &a, &topics, &n) < 0) {
+                findings_add(f, ZNODES, FINDING_UNKNOWN, "", "%s", zk_admin_error(z));
                 return;
         }
+        for (tried = 0; tried < MIN(n, TOPICS_MAX); tried++) {
+                znode_path_topic(topics[tried], path);
+                if (!is_closed(z, path, f))
+                        return;
+        }
+        findings_add(f, ZNODES, FINDING_OK, "",
+                     "ZooKeeper rejects changes without a password (%zu of %zu topics tried)", tried, n);
 }
 
 static void examine_listeners(const struct znode_broker *b, struct findings *f)
