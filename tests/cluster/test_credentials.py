@@ -90,6 +90,9 @@ class Credentials(unittest.TestCase):
         self.write("--hosts", "b1")
         for name in ("ca.key", "cluster/ca.crt"):
             (self.dir / name).unlink()
+        self.assert_fails("the CA is missing", "--hosts", "b2")
+        self.assertFalse((self.dir / "ca.key").exists())
+        (self.dir / "client.properties").unlink()
         self.assert_fails("from another CA", "--hosts", "b1")
 
     def test_an_expiring_ca_can_be_extended(self):

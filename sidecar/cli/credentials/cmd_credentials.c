@@ -137,6 +137,15 @@ static int provide_all(struct job *j)
                          {SHARED_DIR "/admin", ""},
                          {SHARED_DIR "/token", ""},
                          {SHARED_DIR "/digest", "stepdown:"}};
+        bool has_lost_ca = access("client.properties", F_OK) == 0 && access(j->ca.key_path, F_OK) < 0 &&
+                           access(j->ca.certificate_path, F_OK) < 0;
+
+        /* A running cluster would trust no certificate of a new one. */
+        if (has_lost_ca)
+                return reason_set(
+                        &j->why, "the CA is missing; restore %s, or use an empty directory for a new cluster",
+                        j->ca.key_path);
+
         int r = make_dir(j, SHARED_DIR) ?: note(j, j->ca.certificate_path, authority_open(&j->ca, &j->why));
 
         for (size_t i = 0; r == 0 && i < ARRAY_SIZE(passwords); i++)
