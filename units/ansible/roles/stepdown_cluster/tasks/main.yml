@@ -24,6 +24,9 @@
 - name: Set up the tunnel
   ansible.builtin.import_tasks: tunnel.yml
 
+- name: Replace expired certificates
+  ansible.builtin.import_tasks: expired.yml
+
 - name: Set up the broker
   ansible.builtin.import_tasks: broker.yml
   when: inventory_hostname in stepdown_brokers
