@@ -109,10 +109,12 @@ class Chart(unittest.TestCase):
             self.assertEqual("CLOSES_ZNODES" in str(pod["spec"]["initContainers"][1]["env"]), closes, connect)
 
     def test_min_nodes_applies_to_the_brokers_and_to_zookeeper(self):
-        for nodes, expected in ((None, None), (1, None), (3, 3)):
-            sets = [d for d in self.render(EVERYTHING | {"minNodes": nodes}) if d["kind"] == "StatefulSet"]
+        for nodes, replicas, expected in ((None, 3, [None, None]), (1, 3, [None, None]), (3, 3, [3, 3]),
+                                          (3, 4, [None, 3]), (4, 4, [4, 4])):
+            documents = self.render(EVERYTHING | {"minNodes": nodes, "replicas": replicas})
+            sets = sorted((d for d in documents if d["kind"] == "StatefulSet"), key=lambda d: d["metadata"]["name"])
             spreads = [d["spec"]["template"]["spec"]["topologySpreadConstraints"][0] for d in sets]
-            self.assertEqual([spread.get("minDomains") for spread in spreads], [expected] * 2)
+            self.assertEqual([spread.get("minDomains") for spread in spreads], expected)
 
     def test_the_budget_allows_concurrent_stops_only_behind_the_gate(self):
         for gate, budget in ((True, 3), (False, 1)):

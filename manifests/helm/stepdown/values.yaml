@@ -7,7 +7,8 @@ imagePullSecrets: []  # [{name: registry}]
 replicas: 3
 
 # While fewer nodes can take them, as during a drain, a broker or ZooKeeper server waits rather than join another one.
-# Unset: 3 if Helm sees that many usable nodes, and otherwise 1. With `helm template`, set it yourself.
+# It applies to the brokers only if it is at least `replicas`. Unset: the number of pods, but at least 3, if Helm sees
+# that many usable nodes. With `helm template`, set it yourself.
 minNodes: null
 
 security:

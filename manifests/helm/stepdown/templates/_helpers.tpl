@@ -144,7 +144,7 @@ affinity: {nodeAffinity: {{ toJson . }}}
 {{- $count }}
 {{- end }}
 
-{{/* Three nodes if there is proof that the pods have them. The scheduler cannot tell a cordoned node from a reserved one. */}}
+{{/* A node for each pod, and at least three, if there is proof that they exist. The scheduler cannot tell a cordoned node from a reserved one. */}}
 {{- define "stepdown.minNodes" -}}
 {{- $live := lookup "apps/v1" "StatefulSet" .root.Release.Namespace .name }}
 {{- $hosts := dict }}
@@ -154,19 +154,22 @@ affinity: {nodeAffinity: {{ toJson . }}}
 {{- end }}
 {{- end }}
 {{- $nodes := len $hosts }}
+{{- $wanted := max 3 .replicas }}
 {{- range dig "spec" "template" "spec" "topologySpreadConstraints" list $live }}
 {{- if eq .topologyKey "kubernetes.io/hostname" }}
 {{- $nodes = max $nodes (.minDomains | default 0) }}
+{{- /* A scale-down must not change the pods. */}}
+{{- $wanted = max $wanted (.minDomains | default 0) }}
 {{- end }}
 {{- end }}
 {{- /* A lookup without permission fails the release. Only the gate needs rights beyond the namespace anyway. */}}
 {{- if and .root.Release.IsInstall .root.Values.evictionGate.enabled (not .root.Values.minNodes) }}
 {{- $nodes = include "stepdown.usableNodes" . | atoi }}
 {{- end }}
-{{- .root.Values.minNodes | default (ternary 3 1 (ge (int $nodes) 3)) }}
+{{- .root.Values.minNodes | default (ternary $wanted 1 (ge (int $nodes) (int $wanted))) }}
 {{- end }}
 
-{{/* Takes a StatefulSet's `name`, its `values`, its pods' `labels` as YAML, and the `root`. */}}
+{{/* Takes a StatefulSet's `name`, its `replicas`, its `values`, its pods' `labels` as YAML, and the `root`. */}}
 {{- define "stepdown.placement" -}}
 {{- $spread := list
   (dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "DoNotSchedule" "nodeTaintsPolicy" "Honor")
@@ -180,7 +183,8 @@ affinity: {nodeAffinity: {{ toJson . }}}
 {{- $_ := set .root.Release $memo (include "stepdown.minNodes" . | atoi) }}
 {{- end }}
 {{- $nodes := get .root.Release $memo }}
-{{- if gt $nodes 1 }}
+{{- /* With fewer nodes than pods, a drain would leave two pods waiting, and could never finish. */}}
+{{- if and (gt $nodes 1) (ge $nodes (int .replicas)) }}
 {{- $_ := set (first $spread) "minDomains" $nodes }}
 {{- end }}
 {{- end }}

@@ -60,7 +60,7 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext: {{- include "stepdown.podSecurity" . | nindent 8 }}
-      {{- include "stepdown.placement" (dict "name" "stepdown-zookeeper" "values" $zookeeper "labels" $labels "root" .) | nindent 6 }}
+      {{- include "stepdown.placement" (dict "name" "stepdown-zookeeper" "replicas" 3 "values" $zookeeper "labels" $labels "root" .) | nindent 6 }}
       containers:
         - name: zookeeper
           image: {{ quote $zookeeper.image }}
