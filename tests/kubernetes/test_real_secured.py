@@ -62,6 +62,8 @@ class Secured(ReleaseCase):
         doctor = self.kubectl("exec", "stepdown-0", "-c", "sidecar", "--", "stepdown", "doctor", "--json").stdout
         self.assertEqual({f["name"]: f["result"] for f in json.loads(doctor)["findings"] if f["result"] != "ok"},
                          {"hook": "unknown"})  # a pod cannot see its own preStop hook
+        self.assertIn("immutable", self.shell("stepdown credentials --dir other --namespace streams\n"
+                                              "kubectl apply --server-side -f other/secret.yaml", check=False).stderr)
         self.note("installed")
 
         shared = self.client.dir / "credentials/cluster"

@@ -252,3 +252,11 @@ void authority_done(struct authority *ca)
 {
         gnutls_x509_crt_deinit(TAKE_PTR(ca->certificate));
 }
+
+uint32_t authority_id(const struct authority *ca)
+{
+        unsigned char id[64] = {0};
+
+        (void)gnutls_x509_crt_get_key_id(ca->certificate, 0, id, &(size_t){sizeof(id)});
+        return (uint32_t)id[0] << 24 | (uint32_t)id[1] << 16 | (uint32_t)id[2] << 8 | id[3];
+}

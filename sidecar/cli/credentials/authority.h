@@ -16,6 +16,8 @@ struct authority {
 /* Loads the certificate, or creates it if it is missing. Only issuing needs the key of an existing one. */
 int authority_open(struct authority *ca, struct reason *why) must_check;
 void authority_done(struct authority *ca);
+/* A short fingerprint of its key, which an extension of the certificate keeps. */
+uint32_t authority_id(const struct authority *ca);
 
 /* Ensures that @dir has a tls.key, and a tls.crt that covers the DNS names and addresses in the
  * NULL-terminated @names, for servers and clients. A renewal keeps the previous certificate's names. */

@@ -126,7 +126,10 @@ static int provide_for_namespace(struct job *j)
         }
         memcpy(names + 1 + SERVICE_NAMES, j->hosts, sizeof(j->hosts));
         r = note(j, SHARED_DIR "/tls.crt", authority_provide(&j->ca, SHARED_DIR, names, &j->why));
-        return r ?: note(j, "secret.yaml", secret_provide_manifest("secret.yaml", j->o.namespace, &j->why));
+        return r
+                       ?: note(j, "secret.yaml",
+                               secret_provide_manifest("secret.yaml", j->o.namespace, authority_id(&j->ca),
+                                                       &j->why));
 }
 
 static int provide_all(struct job *j)

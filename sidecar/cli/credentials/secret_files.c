@@ -1,6 +1,7 @@
 #include "cli/credentials/secret_files.h"
 
 #include <gnutls/crypto.h>
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/fs.h"
@@ -102,15 +103,16 @@ static int append_entry(struct buf *out, const char *key, struct reason *why)
         return r < 0 ? reason_set(why, "out of memory") : 0;
 }
 
-int secret_provide_manifest(const char *path, const char *namespace, struct reason *why)
+int secret_provide_manifest(const char *path, const char *namespace, uint32_t ca_id, struct reason *why)
 {
         static const char *const keys[] = {"ca.crt", "tls.crt", "tls.key", "broker",
                                            "admin",  "token",   "digest"};
         cleanup_with(buf_donep) struct buf text = {0}, previous = {0};
         int r = buf_printf(&text,
                            "apiVersion: v1\nkind: Secret\nmetadata:\n  name: stepdown-credentials\n"
-                           "  namespace: \"%s\"\ndata:\n",
-                           namespace);
+                           "  namespace: \"%s\"\ntype: stepdown/only-from-the-directory-of-ca-%08" PRIx32
+                           "\ndata:\n",
+                           namespace, ca_id);
 
         for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
                 if (append_entry(&text, keys[i], why) < 0)

@@ -12,5 +12,7 @@
 int secret_provide_password(const char *path, const char *prefix, struct reason *why) must_check;
 /* Writes the client settings of the user admin, unless @path exists. */
 int secret_provide_client(const char *path, struct reason *why) must_check;
-/* Makes @path a Kubernetes Secret with the files of SHARED_DIR. @namespace is a valid name. */
-int secret_provide_manifest(const char *path, const char *namespace, struct reason *why) must_check;
+/* Makes @path a Kubernetes Secret with the files of SHARED_DIR. @namespace is a valid name. Its type has
+ * @ca_id, and a type is immutable, so the Secret of another directory cannot replace a running cluster's. */
+int secret_provide_manifest(const char *path, const char *namespace, uint32_t ca_id, struct reason *why)
+        must_check;
