@@ -20,7 +20,9 @@ static uint64_t hash_of(const struct attempt_key *key)
         memcpy(bytes, numbers, sizeof(bytes));
         hash = add_bytes(UINT64_C(0xcbf29ce484222325), bytes, sizeof(bytes));
         hash = add_bytes(hash, key->name.data, (size_t)MAX(key->name.len, 0));
-        return add_bytes(hash, key->client, strlen(key->client)) | 1;
+        hash = add_bytes(hash, key->client, strlen(key->client));
+        /* The last bytes, which tell connections apart, have not reached the bits that select a bucket. */
+        return (hash ^ hash >> 29) * UINT64_C(0xbf58476d1ce4e5b9) | 1;
 }
 
 /* The entry of @hash, or else a zeroed one that it may take. NULL: its bucket is full. */
