@@ -5,7 +5,7 @@ import unittest
 
 import cluster as c
 import release
-from helm_case import MANIFESTS
+from helm_case import COMMON, MANIFESTS
 from release_case import BROKERS, OWN_ZOOKEEPER, ROLL, ReleaseCase, is_ready
 
 TYPO = {"log.retention.hour": 72}
@@ -79,7 +79,7 @@ class Life(UpgradeCase):
         self.assert_no_loss(loads, writes_may_fail=True)
 
     def configuration(self, pod):
-        return self.kubectl("exec", pod, "-c", "broker", "--", "cat", "/etc/stepdown/broker.yaml").stdout
+        return self.kubectl("exec", pod, "-c", "broker", "--", "cat", "/etc/stepdown/broker.yaml")
 
     def fail_at_run_time_and_roll_back(self):
         before = self.uids()
@@ -289,6 +289,42 @@ class FromChart05(UpgradeCase):
         self.assertFalse(before & self.uids())
         self.assert_drained()
         self.roll_by(image="localhost/stepdown:next")
+
+
+class FromChart06(UpgradeCase):
+    nodes = 3
+
+    @classmethod
+    def import_images(cls):
+        super().import_images()
+        cls.import_zookeeper()
+        cls.import_programs(release.build(release.SEVENTH), "localhost/stepdown:seventh")
+
+    def test_unchanged_values_keep_a_secured_release_as_it_is(self):
+        def settings():
+            return self.in_broker(self.namespace, "cat", "/etc/stepdown/broker.yaml")
+
+        files = self.client.dir
+        archive = subprocess.check_output(["git", "-C", c.ROOT, "archive", release.SEVENTH, "manifests/helm/stepdown"])
+        subprocess.run(["tar", "-x", "-C", files], input=archive, check=True)
+        subprocess.run([self.plane.build / "broker/cli/stepdown", "credentials", "--dir", files / "credentials",
+                        "--namespace", self.namespace], check=True)
+        self.put_secret("shared", {path.name: path.read_text() for path in (files / "credentials/cluster").iterdir()})
+        self.put_secret("users", {"broker": "one", "admin": "two"})
+        shared = {"secretName": "shared"}
+        self.install(files / "manifests/helm/stepdown", image="localhost/stepdown:seventh", tls=shared, admin=shared,
+                     sasl={"secretName": "users"}, zookeeper=OWN_ZOOKEEPER["zookeeper"] | shared,
+                     config={"zookeeper.set.acl": True, "authorizer.class.name": "AclAuthorizer",
+                             "super.users": "User:broker;User:admin"})
+        self.stepdown("topics", "create", "orders", "--partitions", 3, "--replication-factor", 3)
+        self.in_broker(self.namespace, "bash", "-c", 'printf "%s\\n" {1..100} | stepdown produce orders')
+        before, previous = self.uids(), settings()
+        self.run_helm("upgrade", "stepdown", self.chart, "--reuse-values", "--set", f"image={COMMON['image']}",
+                      "--timeout=15m")
+        self.assertFalse(before & self.uids())
+        self.assert_drained()
+        self.assertEqual(settings(), previous)
+        self.assertEqual(len(self.stepdown("consume", "orders").split()), 100)
 
 
 class Secrets(UpgradeCase):
