@@ -1,4 +1,4 @@
-"""Fills a cache that a test would otherwise fill while other tests are running: prepare.py release|schemas"""
+"""Fills a cache that a test would otherwise fill while other tests are running: prepare.py release|releases|schemas"""
 
 import sys
 
@@ -7,9 +7,9 @@ import test_manifests
 from results import SKIP_STATUS
 
 match sys.argv[1:]:
-    case ["release"]:
+    case ["release" | "releases" as which]:
         try:
-            for commit in release.COMMITS:
+            for commit in release.COMMITS if which == "releases" else (release.COMMITS[0], release.COMMITS[-1]):
                 release.build(commit)
         except release.NoHistoryError as error:
             print(error)

@@ -83,6 +83,7 @@ DEFERRED = {
     "cluster/test_roll": ["Roll.test_killed_at_any_moment_it_goes_on_where_it_was_and_never_are_two_down"],
     "cluster/test_roll_probe": [],
     "cluster/test_sessions": ["History", "GivesUp"],
+    "cluster/test_zookeeper_cost": [],
     "cluster/test_zookeeper_tls": [],
     "faults/test_cross": ["Runs.test_every_pair", "Runs.test_twenty_healthy_rolls_are_protected"],
     "faults/test_faults": [
@@ -117,6 +118,12 @@ DEFERRED = {
     "systemd/test_waiting": ["Operator", "Reboot", "SickBroker", "WaysOutOfAnOutage", "WholeCluster"],
     "upgrade/test_backups": [],
     "upgrade/test_fleet": [],
+    # CI builds only the first and the latest release.
+    "upgrade/test_mixed_transfer": ["MixedReleases", "FifthRelease", "SixthRelease"],
+    "upgrade/test_turns": ["NewController", "ReleasedController", "NewControllerWithFifthRelease",
+                           "NewControllerWithSixthRelease", "ControllerOfFifthRelease", "ControllerOfSixthRelease"],
+    "upgrade/test_upgrade": ["OffsetsWithTopicIds", *(f"RollingUpgradeFrom{nth}Release"
+                                                      for nth in ("Second", "Third", "Fourth", "Fifth", "Sixth"))],
 }
 # Files, or else directories, that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "hostile/test_floods": 2, "soak/test_soak": 2, "peers": 2, "kafka": 2,
@@ -217,7 +224,9 @@ def build_stages():
         stage("build-coverage", "gcc with gcov",
               build("build-coverage", "-Db_coverage=true", "--buildtype=plain", "-Dc_args=-fprofile-update=atomic")),
         stage("build-fuzz", "the libFuzzer targets", [Job("build", [SETUP, "fuzz", "build-fuzz", "-Dwerror=true"])]),
-        stage("build-release", "the released commits, from git", [Job("build", [*prepare, "release"], support)]),
+        stage("build-release", "the first and the latest released commit, from git",
+              [Job("build", [*prepare, "release"], support)]),
+        stage("build-releases", "all released commits", [Job("build", [*prepare, "releases"], support)]),
         stage("build-packages", "the Debian packages", [Job("build", ["units/debian/build"], slots=2)]),
         stage("build-portable", "the portable packages", [Job("build", ["units/portable/build"], slots=2)]),
         stage("fetch-debian", "roots of Debian 11, 12 and 13",
@@ -303,7 +312,7 @@ def end_to_end_stages(seed):
         stage("clients-debian", "consumer groups with Debian's clients",
               python("clients", ["test_debian", "test_published"])),
         stage("docs", "the links and commands in the docs", python("docs")),
-        stage("demos", "the variants of ./demo", python("demo"), "fetch-kafka-4"),
+        stage("demos", "the variants of ./demo", python("demo"), "fetch-kafka-4", modes=ALL_ONLY),
     ]
 
 
@@ -319,7 +328,8 @@ def first_drains():
 
 def defer(stages):
     """Moves the DEFERRED tests of @stages to a stage of their own."""
-    rest = Stage("end-to-end-rest", "the end-to-end tests that CI has no time for", Phase.END_TO_END, ALL_ONLY, [])
+    rest = Stage("end-to-end-rest", "the end-to-end tests that CI has no time for", Phase.END_TO_END, ALL_ONLY, [],
+                 ("build-releases",))
     for stage in stages:
         kept = []
         for job in stage.jobs:
@@ -354,11 +364,11 @@ def kubernetes_stages():
               ("build-gcc", "fetch-kubernetes", "fetch-kafka-4")),
         Stage("kubernetes-upgrade", "an upgrade of the broker's chart, and the deletion of all pods", Phase.END_TO_END,
               CI, [replace(upgrade, slots=2)], ("build-gcc", "fetch-kubernetes")),
-        Stage("kubernetes-compare", "drains with and without the gate", Phase.ALONE, CI, [sample],
+        Stage("kubernetes-compare", "drains with and without the gate", Phase.ALONE, ALL_ONLY, [sample],
               ("build-gcc", "fetch-kubernetes")),
         Stage("kubernetes-real", "every other test with real Kubernetes", Phase.ALONE, ALL_ONLY,
               [replace(job, timeout_s=3600) for job in (*real.values(), other_drains, *gates, *tables, *releases)],
-              ("build-gcc", "build-images", "build-kubernetes", "fetch-schemas", "fetch-kafka-4", "build-release"),
+              ("build-gcc", "build-images", "build-kubernetes", "fetch-schemas", "fetch-kafka-4", "build-releases"),
               may_skip=False),
     ]
 
@@ -394,7 +404,7 @@ def long_stages():
               slow(python("kafka", without=[*KAFKA_IN_CI, *COMPARISONS, *OTHER_SYSTEMS, "test_faults",
                                             "test_waiting"])
                    + kafka_fault_jobs() + kafka_waiting_jobs() + tables),
-              "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", "build-release", may_skip=False),
+              "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", "build-releases", may_skip=False),
         stage("clients", "eight clients and Kafka's tools",
               slow(python("clients", without=["test_debian", "test_published", "test_suites"])),
               "fetch-clients", may_skip=False),
