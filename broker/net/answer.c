@@ -1,7 +1,5 @@
 /* What an answer is made of: its buffer, and parts that go between the bytes of it. */
 #include <assert.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "net/net_internal.h"
 
@@ -95,46 +93,4 @@ size_t conn_gather(struct net_conn *c, struct iovec *iov, size_t n, struct net_p
                 got += gather_one(r, iov + got, n - got, ret_file);
         }
         return got;
-}
-
-/* Appends to @out. Returns whether all that remained of the answer has been copied. */
-static bool copy_one(struct net_conn *c, const struct net_request *r, struct answer_copy *out)
-{
-        size_t sent = r->buffer_sent, part = r->part, part_sent = r->part_sent;
-        struct net_part p;
-
-        while (piece_at(r, sent, part, part_sent, &p)) {
-                size_t len = MIN(p.len, sizeof(out->data) - out->len);
-                ssize_t n = (ssize_t)len;
-
-                if (len == 0 || (!p.data && conn_must_await_disk(c, &p)))
-                        return false;
-                if (p.data)
-                        memcpy(out->data + out->len, p.data, len);
-                else
-                        n = pread(p.fd, out->data + out->len, len, (off_t)p.position);
-                out->has_failed = n <= 0;
-                out->len += (size_t)MAX(n, 0);
-                if (n != (ssize_t)p.len)
-                        return false;
-                if (sent < (part < r->parts.n ? r->parts.items[part].at : r->response.len)) {
-                        sent += p.len;
-                } else {
-                        part++;
-                        part_sent = 0;
-                }
-        }
-        return true;
-}
-
-void conn_copy(struct net_conn *c, struct answer_copy *ret)
-{
-        ret->len = 0;
-        ret->has_failed = false;
-        list_for_each (it, &c->requests) {
-                struct net_request *r = list_entry(it, struct net_request, node);
-
-                if (!r->collected || r->outcome == REQUEST_ABORTED || !copy_one(c, r, ret))
-                        break;
-        }
 }

@@ -150,7 +150,7 @@ static void resume_sending(void *userdata)
         conn_post(c);
 }
 
-bool conn_must_await_disk(struct net_conn *c, const struct net_part *file)
+static bool must_await_disk(struct net_conn *c, const struct net_part *file)
 {
         if (!file->load_if_cold)
                 return false;
@@ -170,34 +170,15 @@ static ssize_t conn_write(struct net_conn *c)
         ssize_t n;
 
         n_iov = conn_gather(c, iov, FLUSH_IOVS, &file);
-        if (n_iov == 0 && (file.len == 0 || conn_must_await_disk(c, &file)))
+        if (n_iov == 0 && (file.len == 0 || must_await_disk(c, &file)))
                 return 0;
         if (n_iov > 0) /* what precedes a piece of a file goes with it */
-                n = stream_write(c->fd, NULL, iov, n_iov, file.len > 0 ? MSG_MORE : 0);
+                n = stream_write(c->fd, c->tls, iov, n_iov, file.len > 0 ? MSG_MORE : 0);
         else
-                n = stream_write_file(c->fd, file.fd, (off_t)file.position, file.len);
+                n = stream_write_file(c->fd, c->tls, file.fd, (off_t)file.position, file.len);
         if (n < 0)
                 return n == -EAGAIN ? 0 : CONN_FAIL(CLOSE_ERROR);
         return n > 0 ? n : CONN_FAIL(CLOSE_ERROR); /* the file has been cut */
-}
-
-/* The same with TLS. Copying the pieces together saves a record and a send() for each of them, and a large
- * response is never in memory as a whole. */
-static ssize_t conn_write_tls(struct net_conn *c)
-{
-        struct answer_copy copy;
-        ssize_t n;
-
-        copy.len = 0;
-        if (!stream_has_output(c->tls)) {
-                conn_copy(c, &copy);
-                if (copy.len == 0)
-                        return copy.has_failed ? CONN_FAIL(CLOSE_ERROR) : 0;
-        }
-        n = stream_write(c->fd, c->tls, &(struct iovec){copy.data, copy.len}, 1, 0);
-        if (n < 0)
-                return n == -EAGAIN ? 0 : CONN_FAIL(CLOSE_ERROR);
-        return n;
 }
 
 int conn_flush(struct net_conn *c)
@@ -209,7 +190,7 @@ int conn_flush(struct net_conn *c)
                 ssize_t n = conn_skip_silent(c);
 
                 if (n == 0)
-                        n = c->tls ? conn_write_tls(c) : conn_write(c);
+                        n = conn_write(c);
                 if (n <= 0)
                         return (int)n;
                 conn_sent(c, (size_t)n);

@@ -269,15 +269,6 @@ void answer_done(struct net_request *r);
 /* As much of the answers from the head on as one call takes. *ret_file: or the piece of a file that is next.
  */
 size_t conn_gather(struct net_conn *c, struct iovec *iov, size_t n, struct net_part *ret_file);
-/* The next bytes to send, also from files, until one of those must be loaded or cannot be read. */
-struct answer_copy {
-        size_t len;
-        bool has_failed; /* a file could not be read, or has been cut */
-        uint8_t data[TLS_WRITE_BYTES];
-};
-void conn_copy(struct net_conn *c, struct answer_copy *ret);
-/* true: @file is being loaded, and the connection is posted when that ends. */
-bool conn_must_await_disk(struct net_conn *c, const struct net_part *file);
 
 /* budget.c */
 int budget_init(struct net_budget *b, const struct net_limits *limits) must_check;

@@ -6,8 +6,6 @@
 
 #include "transport/tls.h"
 
-#define TLS_WRITE_BYTES ((size_t)7 * 16384) /* the most that one write encrypts */
-
 struct validity {
         int64_t from_s, until_s; /* since 1970 */
 };
@@ -37,7 +35,5 @@ ssize_t stream_read(int fd, struct tls_stream *t, const struct iovec *iov, int n
 bool stream_has_input(struct tls_stream *t); /* that the socket will not announce */
 /* After -EAGAIN, the next call must begin with the same bytes. @flags: for sendmsg(). */
 ssize_t stream_write(int fd, struct tls_stream *t, struct iovec *iov, size_t n, int flags) must_check;
-/* Whether a write has encrypted bytes that have not all left. The next one then needs no @iov. */
-bool stream_has_output(const struct tls_stream *t);
-/* Writes bytes of a file, without TLS. 0: the file ends before @position. */
-ssize_t stream_write_file(int fd, int file, off_t position, size_t len) must_check;
+/* The same for bytes of a file. 0: the file ends before @position. */
+ssize_t stream_write_file(int fd, struct tls_stream *t, int file, off_t position, size_t len) must_check;
