@@ -52,7 +52,7 @@ class Selection(unittest.TestCase):
     def test_ci_leaves_out_only_deferred_files_and_those_with_heavy_dependencies(self):
         deferred = {ROOT / f"tests/{file}.py" for file, names in stages.DEFERRED.items() if not names}
         left_out = {path.parent.name for path in self.files_left_out("ci") - deferred}
-        self.assertEqual(left_out, {"peers", "kafka", "clients", "applications", "packages", "kubernetes"})
+        self.assertEqual(left_out, {"peers", "kafka", "clients", "applications", "packages", "kubernetes", "demo"})
         self.assertIn("tests/clients/test_debian.py", arguments("ci"))
         self.assertIn("tests/peers/test_kafka_peer.py", arguments("ci"))
 
