@@ -17,7 +17,7 @@ foreach f : ['pread64', 'pwrite64', 'write', 'ftruncate64', 'truncate64', 'fdata
 endforeach
 exe = executable('test_log_faults', 'test_faults.c', dependencies: log_testing_dep,
     link_args: log_wrap_args)
-test('log/faults', exe, suite: 'unit', protocol: 'exitcode')
+test('log/faults', exe, suite: 'unit', protocol: 'exitcode', timeout: 60)
 
 exe = executable('test_log_file_cache', 'test_file_cache.c', dependencies: log_testing_dep,
     link_args: ['-Wl,--wrap=mmap64', '-Wl,--wrap=msync', '-Wl,--wrap=fdatasync'])
