@@ -46,16 +46,18 @@ static void each_news_gives_each_log_one_fate(void **state)
         for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
                 char loaded[4] = "", follower[4] = "", leader[4] = "";
 
-                for (uint8_t id = NONE; id <= OTHER; id++) {
-                        loaded[id] = letter((struct local_replica){.topic_id = ID(id), .leader_epoch = -1},
-                                            rows[i].evidence);
-                        follower[id] = letter((struct local_replica){.topic_id = ID(id),
+                for (int id = NONE; id <= OTHER; id++) {
+                        loaded[id] = letter(
+                                (struct local_replica){.topic_id = ID((uint8_t)id), .leader_epoch = -1},
+                                rows[i].evidence);
+                        follower[id] = letter((struct local_replica){.topic_id = ID((uint8_t)id),
                                                                      .leader_epoch = 5,
                                                                      .follows = true},
                                               rows[i].evidence);
-                        leader[id] = letter(
-                                (struct local_replica){.topic_id = ID(id), .leader_epoch = 5, .leads = true},
-                                rows[i].evidence);
+                        leader[id] = letter((struct local_replica){.topic_id = ID((uint8_t)id),
+                                                                   .leader_epoch = 5,
+                                                                   .leads = true},
+                                            rows[i].evidence);
                 }
                 assert_string_equal(loaded, rows[i].loaded);
                 assert_string_equal(follower, rows[i].follower);
