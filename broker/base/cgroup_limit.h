@@ -3,8 +3,8 @@
 
 #include <stdint.h>
 
-/* The least that @parse makes of the file @name, from the process's cgroup up to the top, because a slice may
- * have a limit too. @controller: of version 1, or "" for version 2. INT64_MAX: there is none. */
+/* Reads the file @name with @parse in the process's cgroup and its ancestors, and returns the lowest limit,
+ * or INT64_MAX if there is none. @controller: of version 1, or "" for version 2. */
 int64_t cgroup_limit(const char *root, const char *controller, const char *name,
                      int64_t (*parse)(const char *text));
 /* The bytes that it can use, page cache included: the machine's memory, or less if a cgroup says so. */

@@ -255,8 +255,8 @@ void authority_done(struct authority *ca)
 
 uint32_t authority_id(const struct authority *ca)
 {
-        unsigned char id[64] = {0};
+        uint32_t id[16] = {0};
 
-        (void)gnutls_x509_crt_get_key_id(ca->certificate, 0, id, &(size_t){sizeof(id)});
-        return (uint32_t)id[0] << 24 | (uint32_t)id[1] << 16 | (uint32_t)id[2] << 8 | id[3];
+        (void)gnutls_x509_crt_get_key_id(ca->certificate, 0, (unsigned char *)id, &(size_t){sizeof(id)});
+        return ntohl(id[0]);
 }
