@@ -1,13 +1,10 @@
 """Apache Kafka 4.4 on loopback: brokers with default settings, and one separate KRaft controller."""
 
-import json
 import subprocess
 
 import cluster as c
-import downloads
-from kafka_peer import KafkaBroker
+from stock_kafka import Node, jars
 
-CLUSTER_ID = "StepdownBenchmarkKRaAA"
 CONTROLLER_ID = 100
 
 
@@ -20,34 +17,29 @@ def output_of(*command):
 
 
 def java():
-    jars = downloads.kafka_jars("--4.4")
-    return "java", "-cp", f"{jars}/*", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"
+    return "java", "-cp", f"{jars('4.4')}/*", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"
 
 
-class KraftNode(KafkaBroker):
-    started_message = "Kafka Server started"
+class KraftNode(Node):
+    """It has none of the settings and JVM options with which the tests trade speed for memory and a quick start."""
 
     def format(self, controller):
         """Write the configuration and format the log directory. The controller goes first."""
         role, listener = ("controller", "CONTROLLER") if self is controller else ("broker", "PLAINTEXT")
-        self.dir.mkdir(parents=True)
-        (self.dir / "ports.json").write_text(json.dumps({"kafka": c.free_port()}))
-        settings = {
+        self.allocate()
+        self.format_with({
             "node.id": self.id,
             "process.roles": role,
             "listeners": f"{listener}://{self.address}",
             "controller.listener.names": "CONTROLLER",
             "controller.quorum.voters": f"{controller.id}@{controller.address}",
             "log.dirs": self.dir / "data",
-        } | self.cluster.settings(self)
-        self.config.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
-        output_of(*java(), "-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format",
-                  "--cluster-id", CLUSTER_ID, "--config", self.config)
+        } | self.cluster.settings(self))
 
-    def command(self):
+    def java(self, *args):
         return [*java(), "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
                 "-XX:InitiatingHeapOccupancyPercent=35",
-                "-Dorg.slf4j.simpleLogger.log.kafka.server.KafkaRaftServer=info", "kafka.Kafka", self.config]
+                "-Dorg.slf4j.simpleLogger.log.kafka.server.KafkaRaftServer=info", *args]
 
 
 class KraftCluster(c.Cluster):

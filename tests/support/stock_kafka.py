@@ -118,10 +118,16 @@ class Node(kafka_peer.KafkaBroker):
             settings |= {"broker.id": self.id, "zookeeper.connect": self.cluster.zookeeper}
         settings["listeners"] = ",".join(listeners)
         settings["leader.imbalance.check.interval.seconds"] = self.cluster.rebalance_s
-        write_properties(self.config, settings | self.cluster.kafka_settings(self))
+        self.format_with(settings | self.cluster.kafka_settings(self))
+
+    def format_with(self, settings):
+        """Writes exactly these settings, and formats a KRaft node's log directory."""
+        write_properties(self.config, settings)
         if self.roles:
-            subprocess.run(self.java("kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", self.config),
-                           check=True, capture_output=True)
+            r = subprocess.run(self.java("kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", self.config),
+                               check=False, capture_output=True, text=True, timeout=600)
+            if r.returncode != 0:
+                raise c.ClusterError(f"cannot format node {self.id}: {(r.stdout + r.stderr)[-2000:]}")
 
     def configure_sidecar(self, extra):
         servers = sorted((n for n in self.cluster.brokers if n.is_broker), key=lambda n: n is not self)
