@@ -114,14 +114,14 @@ class Pods:
 
 
 class ControlPlane:
-    def __init__(self, directory, build, service_accounts=False, nodes=1, dns_cache_s=5):
+    def __init__(self, directory, build, service_accounts=False, nodes=1, dns_cache_s=5, controllers="*"):
         """@service_accounts: each controller has its own, as in kubeadm's and managed clusters."""
         self.dir, self.build, self.service_accounts = Path(directory), Path(build), service_accounts
         self.bin = Path(os.environ["KUBE_BIN_DIR"]).resolve()
         self.inside, self.machine = None, contextlib.ExitStack()
         # Each node has its own kubelet, containerd and directory. They share the bridge and its address.
         self.nodes = {f"node-{i + 1}": self.dir / f"n{i + 1}" if i else self.dir for i in range(nodes)}
-        self.kubelets, self.dns_cache_s = {}, dns_cache_s
+        self.kubelets, self.dns_cache_s, self.controllers = {}, dns_cache_s, controllers
         self.logs = self.dir / "logs"
 
     # --- running things inside ---
@@ -167,7 +167,8 @@ class ControlPlane:
                         ("addr", "add", "10.96.0.1/32", "dev", "pods0"), ("link", "set", "pods0", "up")):
             self.run("ip", *command)
         self.start_api()
-        self.start_nodes()
+        if self.nodes:
+            self.start_nodes()
 
     def start_api(self):
         ca = self.dir / "certs" / "apiserver.crt"  # signed by itself, and made at its start
@@ -187,7 +188,7 @@ class ControlPlane:
             f"--token-auth-file={self.dir}/certs/tokens.csv", "--authorization-mode=RBAC", "--enable-priority-and-fairness=false",
         )
         c.wait_for("the API server is ready", lambda: self.kubectl("get", "--raw", "/readyz", check=False).returncode == 0, 180, 0.3)
-        self.spawn("controllers", self.bin / "kube-controller-manager", f"--kubeconfig={self.dir}/admin.conf", "--leader-elect=false",
+        self.spawn("controllers", self.bin / "kube-controller-manager", f"--kubeconfig={self.dir}/admin.conf", "--leader-elect=false", f"--controllers={self.controllers}",
                    f"--service-account-private-key-file={accounts}", f"--root-ca-file={ca}", f"--use-service-account-credentials={self.service_accounts}")
         self.spawn("scheduler", self.bin / "kube-scheduler", f"--kubeconfig={self.dir}/admin.conf", "--leader-elect=false")
 
