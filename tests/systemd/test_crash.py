@@ -23,7 +23,7 @@ class CrashCase(HostsCase):
             load.wait_acked(200)
             totals = load.finish()
         print(f"{topic}: the longest stall was {totals['max_gap_ms']} ms")
-        self.assertEqual((totals["lost"], totals["out_of_order"], totals["failed"]), (0, 0, 0))
+        self.assertEqual((totals["lost"], totals["out_of_order"], totals["duplicated"], totals["failed"]), (0, 0, 0, 0))
 
 
 class Killed(CrashCase):

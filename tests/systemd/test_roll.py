@@ -35,7 +35,7 @@ class Roll(HostsCase):
             r = self.roll("--resume")
             self.assertEqual(r.returncode, 0, p.stdout.read() + r.stdout + r.stderr)
             totals = load.finish()
-        self.assertEqual((totals["lost"], totals["out_of_order"]), (0, 0), totals)
+        self.assertEqual((totals["lost"], totals["out_of_order"], totals["duplicated"]), (0, 0, 0), totals)
         self.assertTrue(all(a != b for a, b in zip(before, self.pids(), strict=True)))
         for i in self.cluster.ids:
             self.assertTrue((self.cluster.root(i) / "root/upgraded").exists())
