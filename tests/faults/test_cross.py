@@ -36,9 +36,11 @@ class Plans(unittest.TestCase):
         self.assertEqual(cases, further(1, 150, *LISTS))
 
 
-class Runs(unittest.TestCase):
+class CrossCase(unittest.TestCase):
+    command = (c.ROOT / "tests/faults/cross", "--jobs=16")
+
     def run_once(self, runs, arguments):
-        with subprocess.Popen([c.ROOT / "tests/faults/cross", "--jobs=16", *arguments], stdout=subprocess.PIPE) as p:
+        with subprocess.Popen([*self.command, *arguments], stdout=subprocess.PIPE) as p:
             print(output := p.communicate()[0].decode(), flush=True)
         self.assertRegex(output, rf"runs={runs} passed=\d+ failed=0 .* stops=[1-9].* acked=[1-9]")
         return output
@@ -52,6 +54,8 @@ class Runs(unittest.TestCase):
             self.run_once(len(disturbed), disturbed)
         return output
 
+
+class Runs(CrossCase):
     def test_a_few_cases(self):
         self.assertRegex(self.cross(len(FEW + REGRESSIONS), *FEW, *REGRESSIONS), r" forwarded=[1-9]")
 

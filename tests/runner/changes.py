@@ -164,6 +164,7 @@ COVERAGE = {
     "tests/sim/*": ["sim", "sim-asan"],
     "tests/fuzz/*": unit("fuzz/*"),
     "tests/faults/*": ["faults"],
+    "tests/kafka/cross tests/kafka/kafka_rig.py": jobs("kafka-all", "crossings"),
     "tests/soak/*": ["soak-short", "kafka-all/test_long_run", "end-to-end-rest/soak-short-test_soak"],
     "tests/docs/*": ["docs"],
     "tests/upgrade/*": ["upgrade"],
