@@ -25,6 +25,7 @@ struct fetch_part {
         size_t read_at, read_n;       /* in the response's records */
         size_t loan;                  /* 1 + which of the response's they are instead; 0: none */
         size_t aborted_at, aborted_n; /* in the operation's */
+        struct partition_effects effects; /* of the follower's progress, until they are performed */
 };
 
 /* An error, a divergence or a redirection, to which the reader must react before it can read on. */

@@ -382,30 +382,39 @@ static int look_at_all(struct fetch_op *op)
         return r;
 }
 
+/* Only after all high watermarks have moved, so that a waiting consumer gets them in one response, even
+ * without a session. Produce requests may complete here, because they must not wait for this fetch. */
+static void perform_effects(struct fetch_op *op)
+{
+        struct purgatory_wakeups later = {0};
+
+        for (size_t i = 0; i < op->n_parts; i++)
+                if (op->parts[i]->p)
+                        replica_perform_later(op->m, op->parts[i]->p, &op->parts[i]->effects, &later);
+        purgatory_wake(&later);
+}
+
 /* true: there is a reason not to wait. */
 static bool begin_all(struct fetch_op *op)
 {
         int64_t now_ms = clock_mono_ms(), bytes = 0;
         bool answer = op->n_parts == 0 && !op->session, lease = fetch_lease_valid(op->m);
         bool draining = op->replica_id >= 0 && metadata_cache_is_draining(op->m->metadata, op->replica_id);
-        struct purgatory_wakeups later = {0};
 
         for (size_t i = 0; i < op->n_parts; i++) {
                 struct fetch_part *part = op->parts[i];
-                struct partition_effects e;
 
                 if (!part->p) {
                         answer = true;
                         continue;
                 }
                 part->fetch.draining = draining;
-                partition_fetch_begin(part->p, &part->fetch, lease, now_ms, &part->state, &e);
-                /* R67: this may complete produce requests, whose answers must not wait for ours. */
-                replica_perform_later(op->m, part->p, &e, &later);
+                partition_fetch_begin(part->p, &part->fetch, lease, now_ms, &part->state, &part->effects);
                 answer |= must_answer(op, part);
                 bytes += ready_bytes(op, part);
         }
-        purgatory_wake(&later);
+        if (op->replica_id >= 0)
+                perform_effects(op);
         return answer || bytes >= op->min_bytes;
 }
 
