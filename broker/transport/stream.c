@@ -12,14 +12,24 @@
 #include "transport/subject.h"
 
 #define RECORD_BYTES ((size_t)16384)
+#define READ_BYTES   (7 * RECORD_BYTES) /* of ciphertext, for one recv() */
 #define WRITE_BYTES  (7 * RECORD_BYTES) /* encrypted for one send() */
 
 #define CIPHER_POLICY " (unlike Java, Stepdown has no cipher suite with RSA key exchange or SHA-1)"
 
+/* The ciphertext of one recv(). All of it is given to GnuTLS before the read returns. */
+struct intake {
+        size_t capacity, len, at;
+        bool has_received;
+        uint8_t data[READ_BYTES];
+};
+
 struct tls_stream {
         gnutls_session_t session;
         bool server;
-        int error; /* of GnuTLS; sticky */
+        int fd;
+        struct intake *intake; /* only during a read that has room for it */
+        int error;             /* of GnuTLS; sticky */
         struct tls_subject subject;
         struct buf out; /* ciphertext */
         size_t out_sent, out_plain_bytes;
@@ -45,6 +55,7 @@ int tls_stream_new(struct tls_context *c, int fd, const char *host, struct tls_s
         if (!t || tls_session_new(c, host, &t->session) < 0)
                 return -ENOMEM;
         t->server = !host;
+        t->fd = fd;
         gnutls_transport_set_int(t->session, fd);
         *ret = TAKE_PTR(t);
         return 0;
@@ -130,6 +141,29 @@ static ssize_t collect_ciphertext(gnutls_transport_ptr_t userdata, const void *d
         return buf_append(&t->out, data, len) < 0 ? -1 : (ssize_t)len;
 }
 
+/* GnuTLS asks for each record's header and body separately. */
+static ssize_t provide_ciphertext(gnutls_transport_ptr_t userdata, void *data, size_t len)
+{
+        struct tls_stream *t = userdata;
+        struct intake *in = t->intake;
+
+        if (!in)
+                return recv(t->fd, data, len, 0);
+        if (!in->has_received) {
+                ssize_t n = recv(t->fd, in->data, in->capacity, 0);
+
+                in->has_received = true;
+                if (n <= 0)
+                        return n;
+                in->len = (size_t)n;
+        }
+        len = MIN(len, in->len - in->at);
+        memcpy(data, in->data + in->at, len);
+        in->at += len;
+        errno = EAGAIN;
+        return len > 0 ? (ssize_t)len : -1;
+}
+
 int tls_stream_handshake(struct tls_stream *t, struct reason *why)
 {
         int r = gnutls_handshake(t->session);
@@ -142,7 +176,8 @@ int tls_stream_handshake(struct tls_stream *t, struct reason *why)
                 tls_stream_explain(t, why);
                 return is_disconnect(t->error) ? -ECONNRESET : -EINVAL;
         }
-        gnutls_transport_set_ptr2(t->session, gnutls_transport_get_ptr(t->session), t);
+        gnutls_transport_set_ptr(t->session, t);
+        gnutls_transport_set_pull_function(t->session, provide_ciphertext);
         gnutls_transport_set_push_function(t->session, collect_ciphertext);
         return 0;
 }
@@ -160,15 +195,25 @@ bool stream_has_input(struct tls_stream *t)
 static ssize_t tls_read(struct tls_stream *t, const struct iovec *iov, int n)
 {
         size_t room = 0, done = 0, at = 0;
+        struct intake in;
 
         for (int i = 0; i < n; i++)
                 room += iov[i].iov_len;
-        while (t->error == 0 && done < room &&
-               (done == 0 || room - done >= RECORD_BYTES || stream_has_input(t))) {
+        /* GnuTLS holds at most one record, so this much more ciphertext always fits when it is decrypted. */
+        in.capacity = room >= 2 * RECORD_BYTES ? MIN(room - RECORD_BYTES, READ_BYTES) : 0;
+        in.len = in.at = 0;
+        in.has_received = false;
+        t->intake = in.capacity > 0 ? &in : NULL;
+        while (t->error == 0 && done < room && (done == 0 || in.at < in.len || stream_has_input(t))) {
+                size_t taken = in.at;
                 ssize_t r = gnutls_record_recv(t->session, (char *)iov->iov_base + at, iov->iov_len - at);
 
-                if (r == GNUTLS_E_AGAIN || r == GNUTLS_E_INTERRUPTED)
+                if (r == GNUTLS_E_AGAIN || r == GNUTLS_E_INTERRUPTED) {
+                        /* GnuTLS also returns this after a record without data, such as a key update. */
+                        if (in.at > taken)
+                                continue;
                         break;
+                }
                 if (r <= 0) {
                         t->error = r == 0 ? GNUTLS_E_PREMATURE_TERMINATION : (int)r;
                         break;
@@ -177,6 +222,9 @@ static ssize_t tls_read(struct tls_stream *t, const struct iovec *iov, int n)
                 at = (at + (size_t)r) % iov->iov_len;
                 iov += at == 0;
         }
+        t->intake = NULL;
+        if (t->error == 0 && in.at < in.len) /* the rest would be lost */
+                t->error = GNUTLS_E_INTERNAL_ERROR;
         if (done > 0 || t->error == GNUTLS_E_PREMATURE_TERMINATION)
                 return (ssize_t)done;
         return t->error < 0 ? -ECONNRESET : -EAGAIN;
