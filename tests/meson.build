@@ -2,8 +2,11 @@
 tree = include_directories('..')
 
 # Every test belongs to the suite lint, unit or sim. `./check quick` leaves out those that are also in the suite slow.
+
+# Each test program is linked separately, and gold does that in a third of the time of the default linker.
+fast_linker = cc.get_supported_link_arguments('-fuse-ld=gold')
+plain_cmocka_dep = declare_dependency(dependencies: cmocka_dep, link_args: fast_linker)
 # A unit test takes far longer to optimize than to run, and the code that it tests is optimized separately.
-plain_cmocka_dep = cmocka_dep
 cmocka_dep = declare_dependency(dependencies: plain_cmocka_dep, compile_args: ['-O0', '-g1', '-U_FORTIFY_SOURCE'])
 subdir('unit')
 subdir('scenarios')

@@ -56,7 +56,8 @@ fuzzers = []
 foreach name, dep : fuzz_targets
     sources = ['fuzz_' + name + '.c'] + fuzz_with.get(name, [])
     link_args = fuzz_link_args.get(name, [])
-    exe = executable('fuzz_' + name + '_corpus', sources, link_with: corpus_runner, dependencies: [dep, base_dep], link_args: link_args)
+    exe = executable('fuzz_' + name + '_corpus', sources, link_with: corpus_runner, dependencies: [dep, base_dep],
+        link_args: [link_args, fast_linker])
     test('fuzz/' + name, exe, args: [meson.current_source_dir() / 'corpus' / name], suite: 'unit', protocol: 'exitcode')
 
     if get_option('fuzz')
