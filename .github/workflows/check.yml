@@ -62,6 +62,13 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      # Compiled objects, downloads and reusable results. Each entry has its own key, so any earlier cache will do.
+      - if: matrix.shard == 0
+        uses: actions/cache@v4
+        with:
+          path: ~/.cache/stepdown
+          key: ci-${{ github.sha }}
+          restore-keys: ci-
       - if: matrix.shard == 0
         run: .ci/run
       # Some of the Kafka clients under test need Go or Node.js.
