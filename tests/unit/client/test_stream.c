@@ -32,7 +32,7 @@ static struct reason why;
 static struct tls_context *self_signed(gnutls_datum_t pem[2], struct tls_settings *settings)
 {
         gnutls_x509_privkey_t key;
-        gnutls_x509_crt_t c;
+        gnutls_x509_crt_t c = NULL;
         struct tls_context *context;
 
         assert_false(gnutls_x509_privkey_init(&key) ||
