@@ -179,8 +179,10 @@ class RestoreFaults(Faults):
 
     def prepare(self):
         name = f"step{len(self.loaded.workloads)}"
-        self.loaded.workloads.append(Retained(self.cluster, name))
-        self.loaded.workloads[-1].start()
+        retained = Retained(self.cluster, name)
+        self.loaded.workloads.append(retained)
+        retained.start()
+        retained.put(None, retained.unique(b"new"))  # a blank log may always be deleted
         self.revoked = [f"/kafka-acl/Topic/{name}", f"/config/users/{name}"]
         with self.zk() as zk:
             for path, data in zip(self.revoked, (ACL, USER), strict=True):
@@ -359,6 +361,7 @@ class RestoreFaults(Faults):
         if replicas == "moved":
             self.move([*others, first])
             self.cluster.wait_in_sync(interval=POLL_S)
+            require('"stray-replica"' not in first.log, "the recovery has cost the log of a moved replica")
 
     def restore_twice(self, second, end):
         """A broker runs on the first restore, so the second leaves two histories that ZooKeeper does not know."""

@@ -29,7 +29,7 @@ PLANNED_SEEDS = (2, 3, 9)
 RACK_SEEDS = (1, 18, 27)
 STORAGE_SEEDS = (22, 207, 19, 34, 43, 72, 434)
 SETTINGS_SEEDS = (28, 1, 56, 151)
-RESTORE_SEEDS = (918, 2, 11, 269)
+RESTORE_SEEDS = (918, 1, 2, 11, 269)
 STEPS = 3
 QUICK = 3  # ./check runs only the first schedules, and ./check --all also the others
 

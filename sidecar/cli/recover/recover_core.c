@@ -174,24 +174,27 @@ static void note_broker(struct planner *p, int32_t id)
 }
 
 /* The recovered ISR has all replicas, so the controller could take a reassignment for complete and delete the
- * only full copies. */
+ * only full copies. A record of a removal goes too: the disaster may have taken the copies that replaced
+ * that replica. */
 static void review_topic(struct planner *p, const char *path)
 {
         cleanup_with(znode_topic_done) struct znode_topic t = {0};
-        bool was_moving = false;
+        bool was_moving = false, had_removals = false;
 
         decode_topic(p, path, &t);
         for (size_t i = 0; i < t.n_partitions; i++) {
                 struct znode_assignment *a = &t.partitions[i];
 
                 was_moving |= a->n_adding > 0 || a->n_removing > 0;
-                a->n_adding = a->n_removing = 0;
+                had_removals |= a->n_removed > 0;
+                a->n_adding = a->n_removing = a->n_removed = 0;
                 for (size_t k = 0; k < a->n_replicas; k++)
                         note_broker(p, a->replicas[k]);
         }
+        if (was_moving || had_removals)
+                encode_topic(p, path, &t);
         if (!was_moving)
                 return;
-        encode_topic(p, path, &t);
         notice(p, "Topic %s was being reassigned, and keeps its old and its new replicas. Reassign it again.",
                name_of(path));
 }
@@ -259,7 +262,7 @@ static size_t count_proven_partitions(const struct znode_topic *t, const struct 
         return count;
 }
 
-/* A broker deletes a replica that is assigned to others, so every replica on a disk must be assigned. */
+/* A broker stops a replica that is assigned to others, so every replica on a disk must be assigned. */
 static bool add_found_replicas(struct planner *p, struct znode_topic *t, const struct found_replica *found,
                                size_t n)
 {

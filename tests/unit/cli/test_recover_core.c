@@ -77,6 +77,17 @@ static void a_reassignment_keeps_all_its_replicas(void **state)
         assert_false(has(TOPIC, "\"0\":[1]") || has(TOPIC, "\"0\":[2]"));
 }
 
+static void no_recovered_znode_permits_the_deletion_of_a_log(void **state)
+{
+        const char *moved = ASSIGNED("{\"0\":[2]},\"removed_replicas\":{\"0\":[1]}");
+
+        (void)state;
+        make(with_topic(moved), json_object());
+        assert_true(has(TOPIC, "\"0\":[2]") && !has(TOPIC, "removed_replicas"));
+        make(NULL, with_topic(moved));
+        assert_true(has(TOPIC, "\"0\":[2]") && !has(TOPIC, "removed_replicas"));
+}
+
 static void a_topic_that_was_created_again_does_not_inherit_the_retention(void **state)
 {
         (void)state;
@@ -157,6 +168,7 @@ int main(void)
                 cmocka_unit_test(a_replica_that_the_backup_lacks_is_assigned),
                 cmocka_unit_test(unknown_partitions_may_be_on_the_broker_that_was_not_given),
                 cmocka_unit_test(a_reassignment_keeps_all_its_replicas),
+                cmocka_unit_test(no_recovered_znode_permits_the_deletion_of_a_log),
                 cmocka_unit_test(a_topic_that_was_created_again_does_not_inherit_the_retention),
                 cmocka_unit_test(one_foreign_replica_does_not_take_over_an_empty_topic),
                 cmocka_unit_test(a_deleted_user_loses_its_credentials_and_a_deleted_topic_stays),
