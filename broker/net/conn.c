@@ -242,7 +242,7 @@ static int conn_on_ready(struct loop *l, int fd, uint32_t events, void *userdata
         conn_work(c, events & EPOLLIN, false);
         /* Hang-ups are reported whether asked for or not; with reading paused nothing else would consume
          * them. After our own shutdown, a hang-up is only the end of an input that is still to be read. */
-        if (c->state != CONN_CLOSED && events & (c->output_ended ? EPOLLERR : EPOLLERR | EPOLLHUP) &&
+        if (c->state != CONN_CLOSED && !c->output_ended && events & (EPOLLERR | EPOLLHUP) &&
             !(events & EPOLLIN))
                 conn_close(c, CLOSE_ERROR);
         return 0;

@@ -171,7 +171,7 @@ static int conn_feed_stash(struct net_conn *c)
 /* The peer has sent its last byte; what it is still owed leaves before we close. */
 static int conn_eof(struct net_conn *c)
 {
-        if (conn_mid_frame(c)) {
+        if (conn_mid_frame(c) && !c->output_ended) {
                 slog_debug("net-frame-truncated", "the peer closed the connection mid-request",
                            SL_STR("peer", c->peer));
                 return CONN_FAIL(CLOSE_TRUNCATED);
@@ -214,10 +214,11 @@ static int conn_receive(struct net_conn *c)
         if (r < 0)
                 return r;
         n = stream_read(c->fd, c->tls, iov, r);
-        if (n < 0)
-                return n == -EAGAIN ? 0 : CONN_FAIL(CLOSE_ERROR);
-        if (n == 0)
-                return conn_eof(c);
+        if (n == -EAGAIN)
+                return 0;
+        /* A peer may react to our shutdown with a TLS alert or a reset. Its requests still count. */
+        if (n <= 0)
+                return n == 0 || c->output_ended ? conn_eof(c) : CONN_FAIL(CLOSE_ERROR);
 
         c->active_ms = c->frame_active_ms = loop_now_ms(c->loop);
         direct = c->frame_len > 0 ? MIN((size_t)n, iov[0].iov_len) : 0;

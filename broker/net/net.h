@@ -136,7 +136,8 @@ void net_request_authenticated(struct net_request *r);
 /* Inside on_request(): read nothing more, and close the connection when its answers have left. */
 void net_request_make_last(struct net_request *r);
 /* [any thread] Before @r is answered: once its answer has left, shut down the sending half of the connection.
- * Requests are still read and handled until the peer closes it; their responses are discarded. */
+ * Requests are still read and handled until the peer closes it, however abruptly; their responses are
+ * discarded. */
 void net_request_end_output(struct net_request *r);
 /* [any thread] Before @r is answered: read no further request of its connection until clock_mono_ms() reaches
  * @until_ms. */

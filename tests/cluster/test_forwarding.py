@@ -1,15 +1,20 @@
 """What the old leader and coordinator do for clients that still use them after a planned leader change."""
 
+import os
 import signal
 import socket
+import ssl
+import struct
 import time
 import unittest
+from types import SimpleNamespace
 
 import cluster as c
 import kafka_wire as k
 from group_link import NOT_COORDINATOR, GroupLink, serving_coordinator
 from harness import PATIENT, DrainCase, is_closed
 from kafka_link import Link
+from secure_cluster import SecureCluster
 
 NOT_LEADER, FENCED_EPOCH = 6, 74
 OFFSET_FOR_LEADER_EPOCH = 23
@@ -138,6 +143,40 @@ class Forwarding(Case):
         self.place("single", [[1]], min_isr=1)
         self.hand_over()
         self.assertTrue(self.listed([self.topic]))
+
+
+class AbruptEnds(DrainCase):
+    """A producer with acks=0 may take the broker's half-close for an error. OpenSSL 3 then sends a fatal alert."""
+
+    cluster_class, sidecars = SecureCluster, False
+    config = {**Forwarding.config, "allow.everyone.if.no.acl.found": True}
+
+    def connect(self, broker):
+        link = Link(SimpleNamespace(address=self.cluster.addresses[broker]["SSL"]), 60)
+        host = link.s.getpeername()[0]
+        link.s = ssl.create_default_context(cafile=self.cluster.ca.cert).wrap_socket(link.s, server_hostname=host)
+        link.s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return link
+
+    def test_all_complete_requests_are_forwarded(self):
+        ends = {"tls-error": lambda s: os.write(s.fileno(), b"\x17\x03\x03\x00\x20" + bytes(32)),
+                "partial-request": lambda s: s.sendall(k.i32(100) + b"rest"),
+                "reset": lambda s: s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))}
+        for topic in ends:
+            self.place(topic, [[1, 2]], min_isr=1)
+        self.cluster.wait_in_sync()
+        self.drain(1)
+        self.wait_drained(1)
+        for topic, end in ends.items():
+            request = k.frame(0, 9, k.produce_body(9, [(topic, [(0, k.batch())])], acks=0))
+            with self.subTest(topic), self.connect(2) as leader:
+                with self.connect(1) as link:
+                    link.s.sendall(request)
+                    while socket.socket.recv(link.s, 4096):  # beneath TLS, which would end the session
+                        pass
+                    link.s.sendall(request * 99)
+                    end(link.s)
+                c.wait_for("all have arrived", lambda topic=topic: leader.offset(topic, -1)[2] == 100)
 
 
 class UncleanElection(Case):
