@@ -41,9 +41,14 @@ static bool will_move(const struct controller *c, const struct ctx_broker *b, co
         if (p->leader != b->id || p->topic->deleting)
                 return false;
         ctx_election_input(&c->ctx, p, false, replicas, &in);
-        /* A silent successor either responds again or leaves the ISR. */
-        for (int i = 0; i < in.n_replicas; i++)
+        for (int i = 0; i < in.n_replicas; i++) {
+                /* A silent successor either responds again or leaves the ISR. */
                 replicas[i].voice = VOICE_HEARD;
+                /* All links to a frozen broker look broken, until it responds again or its session expires.
+                 */
+                if (b->voice == VOICE_SILENT)
+                        replicas[i].unreachable = NULL;
+        }
         return election_demotion_candidate(&in);
 }
 
