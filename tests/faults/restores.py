@@ -372,7 +372,13 @@ class RestoreFaults(Faults):
         first.start()
         self.write_on_the_branch(first)
         self.await_backups(bool)
-        self.end_all(end)
+        if end == "stop":
+            _, record = self.loaded.run_drain(first, "--cluster-shutdown")
+            require((record.get("verdict"), record.get("gap")) == ("cluster-stop", "records_at_risk"),
+                    f"the shutdown does not report the records that no follower has: {record}")
+            self.loaded.terminate(first)
+        else:
+            first.kill()
         self.lose_zookeeper("shutdown" if second == "same" else "none")
         require(not self.try_start(self.cluster.brokers), "a broker runs on a ZooKeeper that has gone back in time")
         self.recover(refusal="--from-broker")
