@@ -81,10 +81,10 @@ def wait_for(what, condition, timeout=90.0, interval=None):
 
 def find_build(build=None):
     """The folder with the programs: --build, $STEPDOWN_BUILD, or build/ in the tree."""
-    for candidate in (build, os.environ.get("STEPDOWN_BUILD"), ROOT / "build"):
-        if candidate and (Path(candidate) / "broker" / "stepdown-broker").exists():
-            return Path(candidate)
-    raise ClusterError("no build found: run `tests/support/setup build build`, or set STEPDOWN_BUILD")
+    directory = Path(build or os.environ.get("STEPDOWN_BUILD") or ROOT / "build")
+    if (directory / "broker" / "stepdown-broker").exists():
+        return directory
+    raise ClusterError(f"no build found in {directory}: run `tests/support/setup build build`, or set STEPDOWN_BUILD")
 
 
 def alive(pid, marker):
