@@ -30,11 +30,14 @@ void forward_metrics_register(void)
 
 static struct client_activity activity_of(struct api *a)
 {
+        bool is_forwarding = atomic_load(&a->n_forwarding) > 0; /* first: its end renews stray_ms */
+
         return (struct client_activity){.window_ms = a->env.forwarding_ms,
                                         .transfer_ms = replica_manager_transfer_ms(a->env.replicas),
                                         .produced_ms = atomic_load(&a->produced_ms),
                                         .heartbeat_ms = atomic_load(&a->heartbeat_ms),
                                         .stray_ms = atomic_load(&a->stray_ms),
+                                        .is_forwarding = is_forwarding,
                                         .paused_until_ms = atomic_load(&a->paused_until_ms)};
 }
 
@@ -172,6 +175,10 @@ static void on_batch_end(struct relay_call *c)
 
         if (--f->n_pending > 0)
                 return;
+        if (f->request->silent) {
+                atomic_store(&f->request->api->stray_ms, clock_mono_ms());
+                (void)atomic_fetch_sub(&f->request->api->n_forwarding, 1);
+        }
         f->response->failed = has_error(f->response->body);
         f->done(f->request, f->response);
 }
@@ -284,6 +291,8 @@ bool forward_produce(struct api_request *r, struct replica_response *res,
         }
         if (!f->first)
                 return false;
+        if (r->silent)
+                (void)atomic_fetch_add(&r->api->n_forwarding, 1);
         for (struct forwarded_batch *b = f->first, *next; b; b = next) {
                 next = b->next; /* the request may be gone once the last is sent */
                 relay_send(r->api->relay, &b->call);

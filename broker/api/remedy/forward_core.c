@@ -34,6 +34,9 @@ int64_t forward_linger_until_ms(const struct client_activity *a)
 
         if (a->transfer_ms == 0)
                 return 0;
+        /* More requests may wait behind it, which their producer will not send again. */
+        if (a->is_forwarding)
+                return a->transfer_ms + a->window_ms;
         if (a->stray_ms > 0)
                 until_ms = MAX(until_ms, a->stray_ms + PRODUCE_PAUSE_MS);
         /* Its producer has forgotten the records that wait unread in a paused connection. The transfer ends

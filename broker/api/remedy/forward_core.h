@@ -15,6 +15,7 @@ struct client_activity {
         int64_t produced_ms;     /* the latest Produce whose response cannot name a new leader */
         int64_t heartbeat_ms;    /* the latest Heartbeat of a classic group that it coordinated */
         int64_t stray_ms;        /* the latest request that was, or could soon be, forwarded */
+        bool is_forwarding;      /* a request with acks=0 */
         int64_t paused_until_ms; /* when the last quota pause of a producer with acks=0 ends */
 };
 

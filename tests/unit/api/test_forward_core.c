@@ -74,6 +74,16 @@ static void only_clients_of_moved_partitions_extend_the_wait(void **state)
         assert_true(forward_linger_until_ms(&a) > TRANSFER_MS + 5000);
 }
 
+static void a_broker_waits_while_a_slow_successor_holds_up_its_forwarding(void **state)
+{
+        struct client_activity a = after_transfer();
+
+        (void)state;
+        a.stray_ms = TRANSFER_MS;
+        a.is_forwarding = true;
+        assert_int_equal(forward_linger_until_ms(&a), TRANSFER_MS + 7000);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -83,6 +93,7 @@ int main(void)
                 cmocka_unit_test(a_broker_without_such_clients_does_not_wait),
                 cmocka_unit_test(a_broker_waits_for_the_next_batch_and_the_next_heartbeat),
                 cmocka_unit_test(only_clients_of_moved_partitions_extend_the_wait),
+                cmocka_unit_test(a_broker_waits_while_a_slow_successor_holds_up_its_forwarding),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
