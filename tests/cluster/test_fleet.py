@@ -1,5 +1,6 @@
 """The checks of fleet.py on Stepdown brokers."""
 
+import signal
 import unittest
 
 import cluster as c
@@ -31,6 +32,18 @@ class Fleet(fleet.FleetChecks, PageChecks, DrainCase):
         c.wait_for("another term", lambda: (self.cluster.get("/v1/cluster") or {}).get("controller_epoch", 0) > epoch)
         self.add_topic("next", "2:3:1")
         self.assertEqual([(p["leader"], len(p["isr"])) for p in self.partitions("next")], [(3, 3)])
+
+    def test_a_frozen_broker_is_demoted_although_its_links_are_reported_as_broken(self):
+        node = self.cluster[1 if self.cluster.controller().id == 4 else 4]
+        c.wait_for("it leads", lambda: self.leaders(node.id, m.TOPIC))
+        node.freeze()
+        try:
+            c.wait_for("the links are reported", lambda: all(
+                b.metric("stepdown_unreachable_brokers") for b in self.cluster.brokers if b is not node))
+            self.assertIn("it leads no partition", self.demote(node.id))
+        finally:
+            node.signal(signal.SIGCONT)
+        self.wait_follows(node.id)
 
     def test_the_status_page_shows_the_reason_as_text(self):
         self.demote(2, "--reason", "slow <b>disk</b>")

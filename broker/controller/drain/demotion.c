@@ -29,7 +29,9 @@ static void set_rank(struct controller *c, struct ctx_broker *b, enum leader_ran
         }
         slog_notice("broker-demoted", "a broker is demoted; moving its leadership to others",
                     SL_INT("broker", b->id), SL_STR("leaving", rank == RANK_LEAVING ? "yes" : "no"));
-        voice_ask_all(c, b); /* a dead broker is still registered, and must not take over */
+        /* A dead broker is still registered, and must not take over. will_move() needs the voice of @b too.
+         */
+        voice_ask_all(c, NULL);
 }
 
 /* Whether the leadership of @p is about to leave the demoted broker @b. */
@@ -46,7 +48,7 @@ static bool will_move(const struct controller *c, const struct ctx_broker *b, co
                 replicas[i].voice = VOICE_HEARD;
                 /* All links to a frozen broker look broken, until it responds again or its session expires.
                  */
-                if (b->voice == VOICE_SILENT)
+                if (b->voice != VOICE_HEARD)
                         replicas[i].unreachable = NULL;
         }
         return election_demotion_candidate(&in);

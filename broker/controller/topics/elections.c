@@ -42,8 +42,9 @@ static const struct {
         int16_t failed;
         const char *why;
 } types[N_TYPES] = {
-        [TYPE_PREFERRED] = {KAFKA_PREFERRED_LEADER_NOT_AVAILABLE,
-                            "the preferred replica is offline, out of sync or draining"},
+        [TYPE_PREFERRED] =
+                {KAFKA_PREFERRED_LEADER_NOT_AVAILABLE,
+                 "the preferred replica is offline, out of sync, draining or cut off from the leader"},
         [TYPE_UNCLEAN] = {KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE, "no eligible replica is online"},
 };
 
@@ -321,11 +322,11 @@ void elections_take_znode(struct controller *c)
                         p->prefer = true;
                         writer_mark(c, p, WRITER_NORMAL);
                 } else if (needed(c, p, TYPE_PREFERRED)) {
-                        slog_warning(
-                                "preferred-election-refused",
-                                "a preferred replica cannot lead: it is offline, out of sync or draining",
-                                SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
-                                SL_INT("replica", p->replicas[0]));
+                        slog_warning("preferred-election-refused",
+                                     "a preferred replica cannot lead: it is offline, out of sync, draining "
+                                     "or cut off from the leader",
+                                     SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
+                                     SL_INT("replica", p->replicas[0]));
                 }
         }
         slog_notice("preferred-election", "preferred leader election requested through ZooKeeper",
