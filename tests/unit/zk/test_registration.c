@@ -13,7 +13,8 @@
 struct outcome {
         pthread_mutex_t lock;
         pthread_cond_t changed;
-        int calls, r;
+        _Atomic int calls;
+        int r;
         int64_t epoch, session;
         char cluster_id[64], error[512];
 };
