@@ -461,7 +461,7 @@ void fetch(struct node *n, const struct ask *a, struct outcome *o)
 {
         const struct replica_call call = {
                 .version = a->version ? a->version : 17, .on_done = on_done, .userdata = o};
-        struct fetch_request_partition p;
+        struct fetch_request_partition p, both[2];
         struct fetch_request_topic t;
         struct fetch_request req;
 
@@ -476,8 +476,10 @@ void fetch(struct node *n, const struct ask *a, struct outcome *o)
         p.partition_max_bytes = a->partition_max_bytes ? a->partition_max_bytes : 1 << 20;
         t.topic = wire_str(TOPIC);
         t.topic_id = topic_id_of(TOPIC);
-        t.partitions.items = &p;
-        t.partitions.n = 1;
+        both[0] = both[1] = p;
+        both[1].partition++;
+        t.partitions.items = both;
+        t.partitions.n = a->with_next ? 2 : 1;
         if (call.version >= 15)
                 req.replica_state.replica_id = a->replica_id ? a->replica_id : -1;
         else

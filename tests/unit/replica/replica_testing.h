@@ -97,6 +97,7 @@ int16_t produce_now(struct node *n, int16_t acks); /* its error; must be answere
 struct ask {
         int32_t replica_id; /* 0: a consumer (-1) */
         int32_t partition;
+        bool with_next; /* the next partition too, at the same offset */
         int64_t offset, log_start_offset;
         int32_t epoch;      /* current leader epoch; 0: not given (-1) */
         int32_t last_epoch; /* 0: not given (-1) */

@@ -292,30 +292,6 @@ static void all_partitions_of_a_produce_reach_a_follower_in_one_response(void **
         outcome_done(&fetched);
 }
 
-static void all_that_a_follower_commits_reaches_a_consumer_without_a_session_in_one_response(void **state)
-{
-        struct node *n = *state;
-        struct wish consumer = {.epoch = -1, .wait_ms = 60000, .n_asked = MANY};
-        struct wish follower = {.epoch = -1, .n_asked = MANY};
-        struct outcome consumed, copied;
-
-        for (int32_t p = 0; p < MANY; p++) {
-                write_to(n, p);
-                consumer.asked[p].partition = follower.asked[p].partition = p;
-                follower.asked[p].offset = 1;
-        }
-        ask(n, &consumer, &consumed);
-        for (follower.replica_id = 2; follower.replica_id <= 3; follower.replica_id++) {
-                assert_false(outcome_arrived(&consumed));
-                ask(n, &follower, &copied);
-                assert_int_equal(count(answer(&copied)), MANY);
-                outcome_done(&copied);
-        }
-        for (int32_t p = 0; p < MANY; p++)
-                assert_true(said(answer(&consumed), p)->records.len > 0);
-        outcome_done(&consumed);
-}
-
 static void a_new_high_watermark_is_told(void **state)
 {
         struct node *n = *state;
@@ -893,7 +869,6 @@ int main(void)
                 TEST(who_did_not_take_the_records_gets_them_again),
                 TEST(an_append_ends_the_wait),
                 TEST(all_partitions_of_a_produce_reach_a_follower_in_one_response),
-                TEST(all_that_a_follower_commits_reaches_a_consumer_without_a_session_in_one_response),
                 TEST(a_new_high_watermark_is_told),
                 TEST(the_next_request_ends_the_wait_of_the_one_before),
                 TEST(records_on_their_way_are_not_sent_twice),

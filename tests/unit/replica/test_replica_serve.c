@@ -104,6 +104,30 @@ static void a_waiting_consumer_is_woken_by_the_hw(void **state)
         outcome_done(&o);
 }
 
+static void all_that_a_follower_commits_reaches_a_consumer_in_one_response(void **state)
+{
+        struct node *n = *state;
+        struct outcome o;
+
+        for (int32_t p = 0; p < 2; p++) {
+                assert_int_equal(lai(n, &(struct lai){.partition = p, .leader = 1, .epoch = 5}), KAFKA_NONE);
+                outcome_init(&o);
+                produce_to(n, TOPIC, p, 1, DEADLINE_MS, &(struct batch){0}, &o);
+                outcome_await(&o);
+                outcome_done(&o);
+        }
+        outcome_init(&o);
+        fetch(n, &(struct ask){.with_next = true, .max_wait_ms = 60000, .min_bytes = 1}, &o);
+        for (int32_t id = 2; id <= 3; id++) {
+                const struct ask copied = {.replica_id = id, .with_next = true, .offset = 1, .epoch = 5};
+
+                assert_false(outcome_arrived(&o));
+                assert_int_equal(fetch_now(n, &copied, NULL), 0);
+        }
+        assert_true(fetched(&o)[0].records.len > 0 && fetched(&o)[1].records.len > 0);
+        outcome_done(&o);
+}
+
 /* KAFKA-353 */
 static void traffic_on_other_partitions_does_not_count(void **state)
 {
@@ -336,6 +360,7 @@ int main(void)
                 TEST(a_leader_in_doubt_does_not_make_a_consumer_reset_its_position),
                 TEST(a_waiting_follower_is_woken_by_an_append),
                 TEST(a_waiting_consumer_is_woken_by_the_hw),
+                TEST(all_that_a_follower_commits_reaches_a_consumer_in_one_response),
                 TEST(traffic_on_other_partitions_does_not_count),
                 TEST(fewer_bytes_than_asked_for_wait_until_the_time_is_over),
                 TEST(the_first_batch_comes_even_if_it_is_too_large),
