@@ -29,8 +29,7 @@ static void set_rank(struct controller *c, struct ctx_broker *b, enum leader_ran
         }
         slog_notice("broker-demoted", "a broker is demoted; moving its leadership to others",
                     SL_INT("broker", b->id), SL_STR("leaving", rank == RANK_LEAVING ? "yes" : "no"));
-        /* A dead broker is still registered, and must not take over. will_move() needs the voice of @b too.
-         */
+        /* A dead broker is still registered, and must not take over. will_move() needs @b's voice too. */
         voice_ask_all(c, NULL);
 }
 
@@ -46,8 +45,7 @@ static bool will_move(const struct controller *c, const struct ctx_broker *b, co
         for (int i = 0; i < in.n_replicas; i++) {
                 /* A silent successor either responds again or leaves the ISR. */
                 replicas[i].voice = VOICE_HEARD;
-                /* All links to a frozen broker look broken, until it responds again or its session expires.
-                 */
+                /* All links to a frozen broker look broken, until it responds or its session expires. */
                 if (b->voice != VOICE_HEARD)
                         replicas[i].unreachable = NULL;
         }
