@@ -93,9 +93,9 @@ COVERAGE = {
     "sidecar/kube/* sidecar/core/* sidecar/doctor/* sidecar/driver/[!k]* sidecar/cli/drain/*": CONTRACT,
     "sidecar/cli/roll/roll_check* broker/*/stop_check_core* broker/http/status*": CONTRACT,
     "tests/*/driver_c* tests/support/entry_points.py tests/support/released_members*": CONTRACT,
-    "sidecar/driver/[!k]*": unit("sidecar/* cli/drain fuzz/admin_answer") + cluster("drain_output driver_contract"),
+    "sidecar/driver/[!k]*": unit("sidecar/* cli/drain* fuzz/admin_answer") + cluster("drain_output driver_contract"),
     "sidecar/[!cdk]* sidecar/co* sidecar/drain*":
-        unit("sidecar/* cli/drain") + cluster("driver_contract hurry restart_intent") + jobs("systemd", "together"),
+        unit("sidecar/* cli/drain*") + cluster("driver_contract hurry restart_intent") + jobs("systemd", "together"),
     "broker/*/return_core* broker/*/catch_up_core* broker/replica/backlog* sidecar/*/forecast* sidecar/*/backlog.c":
         unit("base/catch_up") + cluster("driver_contract") + jobs("kafka-all", "maintenance"),
     "broker/*/demotion* sidecar/*demote* sidecar/kube/taint_*": ["sim", *jobs("kafka-all", "fleet")],
@@ -104,7 +104,7 @@ COVERAGE = {
     "sidecar/kube/*": unit("sidecar/* fuzz/admission_review fuzz/kube_object") + cluster("kubeconfig readiness"),
     "sidecar/cli/*": ["docs", *unit("cli/options cli/reference")],
     "sidecar/cli/common/* sidecar/cli/main.c sidecar/cli/verbs.c": unit("cli/* fuzz/cli_file") + cluster("check tools"),
-    "sidecar/cli/drain/*": unit("cli/drain cli/inspect cli/target") + cluster("check drain_output driver_contract"),
+    "sidecar/cli/drain/*": unit("cli/drain* cli/inspect cli/target") + cluster("check drain_output driver_contract"),
     "sidecar/cli/protect/* sidecar/doctor/* sidecar/host/* sidecar/protection*":
         unit("cli/protect sidecar/doctor sidecar/host fuzz/protect") + cluster("doctor") + jobs("packages", "protect"),
     "sidecar/cli/protect/* sidecar/doctor/* sidecar/host/* sidecar/generator/*":
@@ -157,7 +157,7 @@ COVERAGE = {
     "tests/lint/* tests/runner/* check .clang-* ruff.toml": ["clang-tidy", *unit("runner/*")],
     "tests/unit/zk/*": unit("controller/*"),
     "tests/unit/group/*": ["sim", *unit("fuzz/group")],
-    "tests/unit/sidecar/fake_controller": unit("cli/drain"),
+    "tests/unit/sidecar/fake_controller": unit("cli/drain*"),
     "units/release/*.py": ["sources"],
     "sidecar/host/privilege*": jobs("systemd", "inheritance"),
     "tests/model/*": ["model"],

@@ -143,9 +143,10 @@ def meson_tests(directory, patterns):
 
 def meson(directory, suite, without=None):
     name = f"{suite}-without-{without}" if without else suite
-    # Most of the slow unit tests wait for timers.
+    # Most of the slow unit tests wait for timers. The other suites, and sanitized programs, keep the CPUs busy.
+    processes = 10 if (directory, suite) == ("build", "unit") else 6
     command = ["meson", "test", "-C", directory, "--no-rebuild", "--print-errorlogs", "--timeout-multiplier=4",
-               "--num-processes=6", f"--logbase={name}", f"--suite={suite}"]
+               f"--num-processes={processes}", f"--logbase={name}", f"--suite={suite}"]
     command += [f"--no-suite={without}"] if without else []
     env = {**SANITIZERS, "MALLOC_PERTURB_": "165"}  # meson would choose a random byte
     if suite == "lint":

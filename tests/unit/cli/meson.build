@@ -1,8 +1,12 @@
 system_python = find_program('/usr/bin/python3')
 test('cli/target', system_python, args: [files('test_target_cli.py'), cli_exe, sidecar_exe, fake_controller],
     env: test_support, suite: ['unit', 'slow'], timeout: 180)
-test('cli/drain', system_python, args: [files('test_drain_cli.py'), cli_exe, sidecar_exe, fake_controller],
-    env: test_support, suite: ['unit', 'slow'], priority: 2, timeout: 180)
+# In two halves, because the whole file would outlast all other unit tests.
+foreach name, pattern : {'drain': '*.test_[a-c]*', 'drain-rest': '*.test_[!a-c]*'}
+    test('cli/' + name, system_python,
+        args: [files('test_drain_cli.py'), cli_exe, sidecar_exe, fake_controller, '-k', pattern],
+        env: test_support, suite: ['unit', 'slow'], priority: 2, timeout: 180)
+endforeach
 
 foreach name : ['decommission_core', 'deputy', 'json_file', 'options', 'placement', 'pod_plan_core', 'probe_core', 'protect', 'recover_core', 'roll_command', 'roll_core', 'roll_failover_core', 'roll_parse', 'source_core', 'state_log']
     exe = executable('test_cli_' + name, 'test_' + name + '.c', dependencies: [cli_dep, cmocka_dep])
