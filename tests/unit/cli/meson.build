@@ -1,7 +1,7 @@
 system_python = find_program('/usr/bin/python3')
 test('cli/target', system_python, args: [files('test_target_cli.py'), cli_exe, sidecar_exe, fake_controller],
     env: test_support, suite: ['unit', 'slow'], timeout: 180)
-# In two halves, because the whole file would outlast all other unit tests.
+# In two parts, because the whole file would outlast all other unit tests.
 foreach name, pattern : {'drain': '*.test_[a-c]*', 'drain-rest': '*.test_[!a-c]*'}
     test('cli/' + name, system_python,
         args: [files('test_drain_cli.py'), cli_exe, sidecar_exe, fake_controller, '-k', pattern],
