@@ -37,14 +37,14 @@ ansible_user=root
 ansible_python_interpreter=/usr/bin/python3
 stepdown_deadline_seconds=240
 """)
-        self.offer(debs.built())
+        self.offer(debs.built(), suffix="-debian12")  # as a release names them; the upgrade has the names of a build
         self.inside = [c.SUPPORT / "hosts", "exec", "--dir", self.dir / "hosts", "h1"]
 
-    def offer(self, packages):
+    def offer(self, packages, suffix=""):
         shutil.rmtree(self.dir / "packages", ignore_errors=True)
         (self.dir / "packages").mkdir()
         for deb in packages:
-            shutil.copy(deb, self.dir / "packages")
+            shutil.copy(deb, self.dir / "packages" / deb.name.replace("_", f"{suffix}_", 1))
 
     def play(self, prefix="", settings=None, fails=False):
         """Returns the output."""

@@ -127,6 +127,10 @@ class Files(unittest.TestCase):
         run("tar", "-C", roles := scratch(), "-xf", file("stepdown-ansible-role-*"))
         self.assertTrue((roles / "stepdown/tasks/main.yml").is_file())
 
+    def test_the_playbook_unpacks_with_its_roles(self) -> None:
+        run("tar", "-C", tree := scratch(), "-xf", file("stepdown-ansible-playbook-*"))
+        run("ansible-playbook", "--syntax-check", "-i", "localhost,", tree / "ansible/stepdown-cluster.yml")
+
 
 class EmulatedBroker(c.Broker):
     def _spawn(self, name: str, program: Path, config: Path) -> subprocess.Popen[bytes]:

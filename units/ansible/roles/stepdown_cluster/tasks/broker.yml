@@ -2,7 +2,7 @@
 - name: Copy the packages
   ansible.builtin.copy:
     src: "{{ item }}"
-    dest: /var/cache/{{ (item | basename).split('_')[0] }}.deb
+    dest: /var/cache/{{ (item | basename).split('_')[0] | replace('-debian12', '') }}.deb
     mode: "0644"
   loop: "{{ stepdown_debs }}"
 

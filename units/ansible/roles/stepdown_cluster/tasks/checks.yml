@@ -16,9 +16,10 @@
   ansible.builtin.assert:
     that:
       - stepdown_debs | length == 2
+      - stepdown_debs | map('basename') | select('match', 'stepdown-broker') | list | length == 1
       - (stepdown_own + '/tls.crt') is file
     fail_msg: >-
-      Put one version of the packages stepdown and stepdown-broker in {{ stepdown_packages }}, and run:
+      Put one version of the packages stepdown and stepdown-broker, for one architecture, in {{ stepdown_packages }}, and run:
       stepdown credentials --dir {{ stepdown_credentials | quote }} --hosts {{ stepdown_members | sort | join(',') }}
     quiet: true
 

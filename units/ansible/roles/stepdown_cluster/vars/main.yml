@@ -5,7 +5,10 @@ stepdown_members: "{{ stepdown_brokers | union(stepdown_servers) }}"
 stepdown_tunnel_ports: "{{ range(12181, 12181 + stepdown_servers | length) | map('string') | list }}"
 stepdown_connect: "127.0.0.1:{{ stepdown_tunnel_ports | join(',127.0.0.1:') }}"
 stepdown_needed: "{{ ['stunnel4'] + (['zookeeper'] if inventory_hostname in stepdown_servers else []) }}"
-stepdown_debs: "{{ query('fileglob', stepdown_packages + '/stepdown_*.deb') + query('fileglob', stepdown_packages + '/stepdown-broker_*.deb') }}"
+# A release's packages have "-debian12" in their names. Its stepdown_*.deb is the portable package, which has no broker.
+stepdown_released_debs: "{{ query('fileglob', stepdown_packages + '/stepdown*-debian12_*.deb') }}"
+stepdown_built_debs: "{{ query('fileglob', stepdown_packages + '/stepdown_*.deb') + query('fileglob', stepdown_packages + '/stepdown-broker_*.deb') }}"
+stepdown_debs: "{{ stepdown_released_debs or stepdown_built_debs }}"
 stepdown_shared: "{{ stepdown_credentials }}/cluster"
 stepdown_own: "{{ stepdown_credentials }}/hosts/{{ inventory_hostname }}"
 stepdown_pem: |
