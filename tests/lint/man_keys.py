@@ -13,7 +13,7 @@ import sys
 from pathlib import Path
 
 BEGIN, END = '.\\" keys: begin', '.\\" keys: end'
-KEY = re.compile(r"^([a-z][a-z0-9.]*) \((.*)\)$")
+KEY = re.compile(r"^([a-z][a-z0-9.*]*) \((.*)\)$")
 
 
 def roff(text):
