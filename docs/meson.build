@@ -19,8 +19,7 @@ if groff.found()
         suite: 'lint')
 endif
 
-man_keys = find_program('../tests/lint/man_keys.py')
-if with_broker
-    test('docs/broker-keys', man_keys, args: [files('man/stepdown-broker.yaml.5'), broker_exe, '--help-config'], suite: 'lint')
+if with_broker and get_option('tests')
+    test('docs/generated', find_program('../tests/docs/generate.py'), args: ['--check', '--build', meson.project_build_root()],
+        depends: [broker_exe, sidecar_exe, cli_exe], suite: 'lint', timeout: 120)
 endif
-test('docs/sidecar-keys', man_keys, args: [files('man/stepdown-sidecar.yaml.5'), sidecar_exe, '--help'], suite: 'lint')

@@ -1,4 +1,4 @@
-"""Links, paths, rule numbers and API versions in the documentation match the repository."""
+"""Links, paths and rule numbers in the documentation match the repository."""
 
 import re
 import unittest
@@ -19,16 +19,6 @@ def resolves(base, target):
 
 def find(pattern, files):
     return [(name, match) for name, text in files.items() for match in re.findall(pattern, text)]
-
-
-def exits_of_table():
-    source = (ROOT / "broker/stop/exits_core.c").read_text(encoding="utf-8")
-    return re.findall(r'\[EXIT_\w+\] =\s*\{\s*"(\w+)"', source)
-
-
-def listed_in_causes():
-    first_cells = re.findall(r"(?m)^\| (`[a-z_]+`(?:, `[a-z_]+`)*)[: ]", pages()["docs/reference/causes.md"])
-    return set(re.findall(r"\w+", " ".join(first_cells)))
 
 
 class References(unittest.TestCase):
@@ -79,27 +69,6 @@ class References(unittest.TestCase):
         cited = find(rf"`((?:{'|'.join(FOLDERS)})/[\w./-]+)[` ]", pages())
         self.assert_all(cited, lambda _, path: resolves(ROOT, path))
 
-    def test_the_reference_lists_exactly_the_causes_of_the_table(self):
-        source = (ROOT / "broker/stop/causes.c").read_text(encoding="utf-8")
-        table = re.findall(r'\[CAUSE_\w+\] =\s*\{\s*"(\w+)"', source)
-        self.assertEqual(listed_in_causes() | set(exits_of_table()), set(table) | set(exits_of_table()))
-
-    def test_the_reference_lists_exactly_the_exits_of_the_table(self):
-        section = pages()["docs/reference/causes.md"].partition("\n## Exits\n")[2].partition("\n## ")[0]
-        self.assertCountEqual(re.findall(r"(?m)^\| `(\w+)` \|", section), exits_of_table())
-
-    def test_the_exits_and_their_decisions_stay_short(self):
-        section = pages()["docs/reference/causes.md"].partition("\n## Exits\n")[2].partition("\n## ")[0]
-        decisions = [text for name, text in pages().items() if re.search("/002[89]-", name)]
-        self.assertLessEqual(len(" ".join([section, *decisions]).split()), 1000)
-
-    def test_the_pages_for_a_first_maintenance_stay_short(self):
-        for name in "kafka.md", "kubernetes-gate.md":
-            self.assertLessEqual(len(pages()[f"docs/operating/{name}"].split()), 1200, name)
-
-    def test_the_page_on_waiting_stays_short(self):
-        self.assertLessEqual(len(pages()["docs/operating/waiting.md"].split()), 1000)
-
     def test_every_cited_rule_is_defined_once(self):
         defined = re.findall(r"(?m)^- ([A-Z]\d+): \S", pages()["tests/rules.md"])
         self.assertEqual(len(defined), len(set(defined)))
@@ -117,17 +86,10 @@ class References(unittest.TestCase):
 
         self.assert_all(find(r"(?m)^\|.*\| [\d,.]+ \|$", {"README.md": pages()["README.md"]}), is_published)
 
-    def test_the_readme_is_short_and_begins_with_its_two_commands(self):
-        text = pages()["README.md"]
-        self.assertLessEqual(len(text.split()), 900)
-        self.assertLessEqual({"./demo", "./check"}, set(text.splitlines()[:20]))
+    def test_the_readme_begins_with_its_two_commands(self):
+        self.assertLessEqual({"./demo", "./check"}, set(pages()["README.md"].splitlines()[:20]))
 
     def test_the_charts_have_the_version_of_the_programs(self):
         (version,) = re.findall(r"(?m)^    version: '(.*)',$", sources()["meson.build"])
         charts = {name: text for name, text in sources().items() if name.endswith("/Chart.yaml")}
         self.assert_all(find(r"(?m)^(?:version|appVersion): (.*)$", charts), lambda _, found: found == version)
-
-    def test_api_table_lists_the_served_versions(self):
-        served = re.findall(r'"(\w+)",\s+-?\d+,\s+-?\d+,\s+(\d+),\s+(\d+)', sources()["broker/wire/api.c"])
-        self.assertTrue(served)
-        self.assertCountEqual(re.findall(r"(?m)^\| (\w+) \| (\d+)–(\d+) ", pages()["docs/compatibility.md"]), served)

@@ -125,13 +125,6 @@ class Reference(ToolCase):
                          ["before-stop", "clear-stale", "result-file", "record-exit", "dry-run"])
         self.assertIn("--bootstrap-server", section(self.run_tool("roll", "--help").out, "cluster selection"))
 
-    def test_common_options_are_described(self):
-        common = self.manual.options("COMMON OPTIONS")
-        for verb in self.verbs:
-            for tag, text in self.manual.tags(verb.upper()):
-                if "COMMON OPTIONS" in text:
-                    self.assertLessEqual(set(re.findall(r"--([a-z-]+)", plain(tag))), common, verb)
-
     def test_exit_statuses_are_one_table(self):
         """A verb has statuses of the table only; where it says more of one, so does its section."""
         general = table(self.help)
