@@ -1,7 +1,30 @@
 #include "zk/zk_protect.h"
 
 #include <stdio.h>
-#include <string.h>
+
+#include "base/util.h"
+
+/* What Stepdown or Apache Kafka creates. Other applications may share the ensemble, and lack the password. */
+static const char *const own_paths[] = {
+        "/admin",
+        "/brokers",
+        "/cluster",
+        "/config",
+        "/consumers",
+        "/controller",
+        "/controller_epoch",
+        "/delegation_token",
+        "/feature",
+        "/isr_change_notification",
+        "/kafka-acl",
+        "/kafka-acl-changes",
+        "/kafka-acl-extended",
+        "/kafka-acl-extended-changes",
+        "/latest_producer_id_block",
+        "/log_dir_event_notification",
+        "/migration",
+        "/stepdown",
+};
 
 /* The parent comes first, so that no other client can add a child after it was listed. zk_admin.h limits the
  * length of a path, and so the depth. */
@@ -17,7 +40,7 @@ static int protect(struct zk_admin *z, const char *path)
 
                 if (asprintf(&child, "%s/%s", path, children[i]) < 0)
                         return -ENOMEM;
-                r = strcmp(child, "/zookeeper") == 0 ? 0 : protect(z, child);
+                r = protect(z, child);
                 free(child);
         }
         return r == -ENOENT ? 0 : r; /* a running cluster has deleted it */
@@ -25,5 +48,10 @@ static int protect(struct zk_admin *z, const char *path)
 
 int zk_protect_all(struct zk_admin *z)
 {
-        return protect(z, "");
+        /* A client that may write to the root could delete or replace its children. */
+        int r = zk_admin_set_acl(z, "");
+
+        for (size_t i = 0; r == 0 && i < ARRAY_SIZE(own_paths); i++)
+                r = protect(z, own_paths[i]);
+        return r;
 }

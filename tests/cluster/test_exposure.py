@@ -36,12 +36,15 @@ class Plaintext(Case):
         self.assert_finding("znode_access", "warning")
         with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
             self.assertIsNone(zk.get("/stepdown-doctor"))
+            zk.make("/hbase/master", b"another application")
         where = ("--zookeeper", self.cluster.zookeeper)
         protect = ("users", "set", "admin", "--password-file", digest, "--protect-znodes", *where)
         self.assertEqual(self.cluster.client(*protect).returncode, 64)
         with mock.patch.dict(os.environ, STEPDOWN_ZOOKEEPER_DIGEST_FILE=str(digest)):
             self.cluster.client(*protect, check=True)
         self.assert_finding("znode_access", "ok")
+        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+            zk.set("/hbase/master", b"it can still write")
         self.assertIn("ACL denies access", self.cluster.client("users", "list", *where).stderr)
         self.cluster.create_topic("later", 1, 1)
         self.assert_finding("znode_access", "ok", "1 of 1 topics")

@@ -37,7 +37,7 @@ static const struct cli_option options[] = {
         {"iterations", CLI_INT32, offsetof(struct options, iterations), "N",
          "SCRAM iterations for set (default 8192)", SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX},
         {"protect-znodes", CLI_FLAG, offsetof(struct options, protect_znodes), NULL,
-         "with set, first restrict all znodes to ZooKeeper's password", 0, 0},
+         "with set, first restrict the cluster's znodes to ZooKeeper's password", 0, 0},
         CLUSTER_OPTIONS(struct options, where),
 };
 
