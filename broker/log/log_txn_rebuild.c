@@ -16,7 +16,8 @@
 
 #define WINDOW_BYTES 65536
 
-/* Returns 1 if so. Damage ends the segment; recovery or a reader reports it. */
+/* Returns 1 if the segment has a transactional batch. The search ends at damage, which recovery or a reader
+ * reports. */
 static int has_transactions(struct segment *s)
 {
         uint8_t window[SEGMENT_WINDOW];

@@ -238,8 +238,7 @@ static void note_ruling(struct server *s, const struct controlled_shutdown_respo
                 ruling->gap = stop_gap_parse(name);
         }
         /* The broker that is ahead of this one may be down too. */
-        if (lacks_turn)
-                ruling->gap = MAX(ruling->gap, (enum stop_gap)GAP_NO_SLOT);
+        *ruling = ruling_amend(*ruling, (struct late_facts){.lacks_slot = lacks_turn});
 }
 
 static void on_answer(int r, const void *response, struct arena *arena, void *userdata)

@@ -17,20 +17,20 @@ enum stop_cause {
         CAUSE_NOT_SERVING,
         CAUSE_CYCLE,
         CAUSE_SLOTLESS_TURN,
-        CAUSE_LAST_REPLICA,     /* it has closed an exit */
+        CAUSE_LAST_REPLICA,     /* only this broker has all records of a partition */
         CAUSE_SHUTDOWN_SPREADS, /* the other sidecars have yet to read of a cluster shutdown */
         CAUSE_VOTER_BEHIND,     /* the node looks offline, but may be a running controller */
         CAUSE_UNLISTED,         /* Metadata omits the broker, but it is in sync */
         CAUSE_SLOT_HELD,
         CAUSE_CONTROLLER_STOPPED, /* the only controller has stopped with the broker's host */
-        CAUSE_ZOOKEEPER_STOPPED,  /* the same for a server that ZooKeeper's quorum needs */
+        CAUSE_ZOOKEEPER_STOPPED,  /* a server of ZooKeeper's quorum has stopped with the host */
         CAUSE_NO_CONTROLLER,
         CAUSE_SETTINGS_UNKNOWN,
         CAUSE_QUORUM,
         CAUSE_BROKER_SILENT,
         CAUSE_REPLICAS,       /* partitions would go offline or below min.insync.replicas, unless it waits */
         CAUSE_UNREPLICATED,   /* a follower that Kafka may elect is not caught up */
-        CAUSE_SPARE_BEHIND,   /* nor is one that a partition needs for min.insync.replicas */
+        CAUSE_SPARE_BEHIND,   /* a follower that min.insync.replicas needs is not caught up */
         CAUSE_CLUSTER_HEALTH, /* the cluster objects for a reason of its own */
         CAUSE_ZOOKEEPER_QUORUM, /* the ensemble needs the server that stops with the broker's host */
         CAUSE_SLOTLESS_PEER,    /* another node has taken its turn by the clock */
@@ -66,18 +66,19 @@ enum stop_gap {
         N_STOP_GAPS
 };
 
-/* What has to happen before this very risk is gone; a lesser one may remain. The likelier, the earlier. */
+/* What has to happen before a risk is gone, although a lesser risk may remain. Each value includes the ones
+ * before it, and the likelier ones come first. */
 enum stop_wait {
         STOP_WAIT_NOTHING,  /* there is no risk */
-        STOP_WAIT_CATCH_UP, /* replicas that live get in sync: wait */
-        STOP_WAIT_DRAINED,  /* and brokers that drain come back, or their drain is undone: wait */
-        STOP_WAIT_OFFLINE,  /* and replicas that are dead, on a failed disk or on a sick broker return:
-                               somebody has to act */
+        STOP_WAIT_CATCH_UP, /* live replicas have to catch up */
+        STOP_WAIT_DRAINED,  /* draining brokers have to return, or their drains be undone */
+        STOP_WAIT_OFFLINE,  /* an operator has to repair an offline broker, a failed disk or an unhealthy
+                               broker */
         STOP_WAIT_NEVER,    /* there are not enough replicas: RF <= min.insync.replicas, or RF = 1 */
         N_STOP_WAITS,
 };
 
-/* These return NULL for CAUSE_NONE and GAP_NONE. */
+/* The names and texts are NULL for CAUSE_NONE and GAP_NONE. */
 const char *stop_cause_name(enum stop_cause cause);
 const char *stop_cause_text(enum stop_cause cause);
 const char *stop_gap_name(enum stop_gap gap);

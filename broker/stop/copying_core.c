@@ -17,7 +17,8 @@ bool copying_keeps_pace(const struct copying_pace *p, int64_t age_ms)
         /* A follower that has stopped, or that the producers outrun, is about to leave the ISR. */
         bool has_stopped = p->copied <= 0;
         bool falls_behind = p->written > p->copied * GROWTH_TOLERANCE;
-        /* Waiting for a backlog that it cannot copy within the limit would only delay the verdict. */
+        /* Waiting for a backlog that the follower cannot copy within the limit would only delay the verdict.
+         */
         bool is_too_far = p->backlog * (double)age_ms > p->copied * (double)COPYING_PACE_LIMIT_MS;
 
         return age_ms <= COPYING_PACE_LIMIT_MS && !has_stopped && !falls_behind && !is_too_far;

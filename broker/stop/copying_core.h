@@ -1,6 +1,6 @@
 /* When a follower counts as copying, for Stepdown's leaders and for the Kafka driver. Pure; any thread.
  *
- * Membership of the ISR does not show it: a follower that has stopped stays there for
+ * Membership of the ISR does not show that a follower copies: a follower that has stopped stays there for
  * replica.lag.time.max.ms, and for ever while its partition is idle. So a stop has the leader's log end read
  * as a mark, and relies only on followers that are seen at that mark in time.
  *

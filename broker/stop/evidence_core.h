@@ -7,13 +7,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Evidence that nobody has checked for this long starts again. A query can take most of a minute while
+/* Evidence that was not observed for this long begins again. A query can take most of a minute while
  * brokers hang. */
 #define EVIDENCE_GAP_MS 120000
 
-/* Zeroed, there is none. */
+/* A zeroed value means that there is no evidence. */
 struct evidence {
-        int kind; /* the caller's; 0: none */
+        int kind; /* defined by the caller; 0: no evidence */
         int64_t since_ms, seen_ms;
 };
 

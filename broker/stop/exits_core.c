@@ -24,11 +24,12 @@ static const struct row {
                        "nothing listens at the node's address"},
         [EXIT_OUTSIDE_CLUSTER] = {"outside_cluster", SERVES_NOBODY, CONTROLLER_BUDGET, SILENT_BUDGET,
                                   EVERYTHING, CAUSE_NONE, "the node is not part of a working cluster"},
-        /* Everything that such a broker reports is outdated, and nothing that it waits for can reach it. */
+        /* Everything that an isolated broker reports is outdated, and nothing that it waits for can reach it.
+         */
         [EXIT_ISOLATED] = {"isolated", CURES, SILENT_BUDGET, SILENT_BUDGET, EVERYTHING, CAUSE_ISOLATED,
                            "neither a controller nor another broker responds"},
-        /* The slot and the quorum still apply to these two, so one broker stops, and the others are judged
-         * again. */
+        /* The slot and the quorum still apply to not_serving and cycle, so one broker stops, and the others
+           are judged again. */
         [EXIT_NOT_SERVING] = {"not_serving", CURES, SILENT_BUDGET, SILENT_BUDGET, REPLICAS, CAUSE_NOT_SERVING,
                               "the broker no longer replicates the partitions that it leads"},
         [EXIT_CYCLE] = {"cycle", CURES, SILENT_BUDGET, SILENT_BUDGET, REPLICAS, CAUSE_CYCLE,
@@ -83,7 +84,7 @@ enum exit_finding exit_judge(const struct exit_watch *w, const struct exit_terms
         bool is_cure = row->kind == CURES;
         bool may_serve = row->kind != SERVES_NOBODY;
 
-        /* The operator prefers to decide, but nothing is left to decide about a dead process. */
+        /* With wait.exits set to dead, the operator decides every case except that of a dead process. */
         if (t->only_dead && o->exit != EXIT_NONE && o->exit != EXIT_DEAD)
                 return FINDING_TURNED_OFF;
         if (proof != FINDING_OPEN)
@@ -94,10 +95,10 @@ enum exit_finding exit_judge(const struct exit_watch *w, const struct exit_terms
         /* Kafka does not start with an expired inter-broker certificate. */
         if (o->exit == EXIT_EXPIRED && !o->is_renewed)
                 return FINDING_NOT_RENEWED;
-        /* Whatever keeps that node from returning may keep this one down too. */
+        /* Another node has not returned from its stop, and the same cause may keep this node down too. */
         if (may_serve && o->follows_absentee)
                 return FINDING_FOLLOWS_ABSENTEE;
-        /* What a ruling waits for may still be on its way. */
+        /* The cluster is making progress, so the wait may still end without an exit. */
         if (row->cause != CAUSE_NONE && !t->is_stalled)
                 return FINDING_TOO_EARLY;
         if (!evidence_has_lasted(&w->evidence, patience_ms(row, t), now_ms))
@@ -105,7 +106,7 @@ enum exit_finding exit_judge(const struct exit_watch *w, const struct exit_terms
         /* An outage ends, but a lost record stays lost. */
         if (is_cure && o->risks_records)
                 return FINDING_RISKS_RECORDS;
-        /* A node that stays down cures nothing. */
+        /* The exit is meant to let a restart repair the node, so a stop without a start does not qualify. */
         if (is_cure && !t->restarts)
                 return FINDING_NO_RESTART;
         return FINDING_OPEN;

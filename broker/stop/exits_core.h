@@ -17,7 +17,7 @@ enum wait_exit {
         EXIT_HUNG,
         EXIT_DEAD,
         EXIT_OUTSIDE_CLUSTER,
-        /* Its restart is the cure. */
+        /* A restart would repair the node. */
         EXIT_ISOLATED,
         EXIT_NOT_SERVING, /* only in the reports of earlier releases */
         EXIT_CYCLE,
@@ -27,7 +27,7 @@ enum wait_exit {
         N_EXITS
 };
 
-/* Zeroed, it points to no exit. */
+/* A zeroed observation points to no exit. */
 struct exit_observation {
         enum wait_exit exit; /* to which the evidence points */
         /* Kafka's other nodes, or the node's own host or kubelet, confirm the evidence. */
@@ -41,11 +41,11 @@ struct exit_observation {
         bool follows_absentee; /* another node has left, and has not returned */
 };
 
-/* What one observer remembers of one node. Zero it. */
+/* What one observer remembers of one node. It begins as {0}. */
 struct exit_watch {
         struct exit_observation last;
-        struct evidence evidence; /* its kind is the exit, while the observations prove it */
-        struct evidence pointer;  /* the same while they point to it, with or without proof */
+        struct evidence evidence; /* since when the observations have proven the exit */
+        struct evidence pointer; /* since when observations have pointed to the exit, with or without proof */
 };
 
 /* How long a missing response is awaited. */
@@ -57,7 +57,7 @@ struct wait_budgets {
 struct exit_terms {
         struct wait_budgets budgets;
         bool only_dead; /* wait.exits is dead */
-        bool is_gate;   /* the stand-alone one */
+        bool is_gate;   /* the caller is the stand-alone gate */
         bool restarts;  /* the node starts again */
         /* The caller cannot refrain from the stop, and nothing ahead of it has made progress. */
         bool is_stalled;
@@ -75,20 +75,20 @@ enum exit_finding {
         FINDING_TOO_EARLY,
         FINDING_RISKS_RECORDS,
         FINDING_NO_RESTART,
-        FINDING_OPEN, /* it fails none, so the stop goes ahead */
+        FINDING_OPEN, /* every condition holds, so the stop goes ahead */
         N_EXIT_FINDINGS
 };
 
-/* Call it for every observation, also for one without evidence. */
+/* Records an observation. Those without evidence must be recorded too. */
 void exit_note(struct exit_watch *w, const struct exit_observation *seen, int64_t now_ms);
 /* Judges the exit `last.exit`. */
 enum exit_finding exit_judge(const struct exit_watch *w, const struct exit_terms *terms, int64_t now_ms);
-/* Why the stop still waits despite the evidence for that exit. Empty unless the evidence has lasted long
+/* Why the stop still waits despite the evidence for `last.exit`. Empty unless the evidence has lasted long
  * enough and another condition forbids the exit. */
 void exit_explain(const struct exit_watch *w, const struct exit_terms *terms, int64_t now_ms,
                   struct reason *ret);
 
-/* These return NULL for EXIT_NONE. The text states the evidence. */
+/* The name and the text are NULL for EXIT_NONE. The text states the evidence. */
 const char *exit_name(enum wait_exit exit);
 const char *exit_text(enum wait_exit exit);
 /* EXIT_NONE if @name is missing or unknown. */
@@ -98,7 +98,7 @@ bool exit_heeds_records(enum wait_exit exit);
 
 /* The cause by which a ruling reports @exit. CAUSE_NONE: its caller takes it without a ruling. */
 enum stop_cause exit_cause(enum wait_exit exit);
-/* The reverse. EXIT_NONE for any other cause. */
+/* The exit that @cause reports, or EXIT_NONE. */
 enum wait_exit exit_of_cause(enum stop_cause cause);
 static inline bool stop_cause_is_exit(enum stop_cause cause)
 {

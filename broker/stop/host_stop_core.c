@@ -43,7 +43,8 @@ bool host_stop_is_judged_together(const struct host_stop *h, bool never_safe)
 {
         if (h->scope == HOST_STAYS || h->n_neighbours == 0)
                 return false;
-        /* A ruling accepts such harm. If only this node stops after all, it could have been avoided. */
+        /* A ruling accepts harm that no wait avoids. If the neighbours keep running after all, that harm was
+         * avoidable, so the node is then judged alone. */
         return h->scope == HOST_GOES_DOWN || !never_safe;
 }
 
@@ -78,7 +79,7 @@ void host_stop_format(const struct host_stop *h, char out[HOST_QUERY_SIZE])
                                i == 0 ? "&neighbours=" : ",", (int)h->neighbours[i]);
 }
 
-/* An absent name is the first. */
+/* A missing @name selects the first entry, which is the default. */
 static int find_name(const char *name, const char *const *names, int n)
 {
         for (int i = 0; i < n; i++)

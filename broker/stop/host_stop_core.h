@@ -1,7 +1,8 @@
 /* What else stops when a node's host goes down. Pure; any thread.
  *
- * Only a client on that host can find this out. It sends the result with each request, and the controller or
- * the driver adds it to the facts of the ruling. Zeroed, it describes the stop of a single node. */
+ * Only a client on that host can find out what runs there. It sends the result with each request, and the
+ * controller or the driver adds it to the facts of the ruling. Zeroed, it describes the stop of a single
+ * node. */
 #pragma once
 
 #include "stop/ruling_core.h"
@@ -20,13 +21,13 @@ enum host_scope {
 
 /* What the stop of the host means for the cluster's ZooKeeper ensemble. */
 enum host_ensemble {
-        ENSEMBLE_UNAFFECTED, /* there is none, or none of its voters runs on the host */
+        ENSEMBLE_UNAFFECTED, /* no voter of ZooKeeper runs on the host */
         ENSEMBLE_SURVIVES,
-        ENSEMBLE_AT_RISK,   /* it would lose its majority, until other servers return */
-        ENSEMBLE_TOO_SMALL, /* it never has a majority without the host */
+        ENSEMBLE_AT_RISK,   /* the ensemble would lose its majority, until other servers return */
+        ENSEMBLE_TOO_SMALL, /* the ensemble never has a majority without the host */
         ENSEMBLE_STOPPED,   /* the host's server has stopped already, and the majority is lost */
         ENSEMBLE_PENDING,   /* the client has yet to learn what runs on its host */
-        ENSEMBLE_UNKNOWN,   /* waiting will not reveal it */
+        ENSEMBLE_UNKNOWN,   /* the client cannot find out what runs on its host */
         N_HOST_ENSEMBLES
 };
 
@@ -52,6 +53,6 @@ void host_stop_add_facts(const struct host_stop *h, struct stop_facts *facts);
 const char *host_scope_name(enum host_scope scope);
 /* The admin API's query parameters: "host=…&zookeeper=…&neighbours=…". */
 void host_stop_format(const struct host_stop *h, char out[HOST_QUERY_SIZE]);
-/* From their values, each of which may be NULL. -EINVAL. */
+/* Parses the values of the query parameters, each of which may be NULL. -EINVAL for a bad value. */
 int host_stop_parse(const char *host, const char *zookeeper, const char *neighbours, struct host_stop *ret)
         must_check;

@@ -5,7 +5,8 @@
 static bool leaves_leaders(const struct stop_evidence *e)
 {
         bool goes_down = e->ending != ENDING_PENDING && !e->keeps_running;
-        /* These leaders stay on purpose, and the cluster counts what their followers lack. */
+        /* After a completed drain or in a shutdown, leaders stay on purpose, and the cluster counts the
+         * records that their followers lack. */
         bool are_counted = e->ending == ENDING_COMPLETED || e->ending == ENDING_SHUTDOWN;
 
         return goes_down && !are_counted && proof_has_led(&e->proof, e->leaders);
@@ -17,7 +18,7 @@ static enum stop_gap gap_of_ending(const struct stop_evidence *e)
         enum stop_gap ruled = e->ruling.gap;
 
         switch (e->ending) {
-        /* A ruling can still come. */
+        /* The drain is still running, so a missing ruling is no gap yet. */
         case ENDING_PENDING:
                 return ruled;
         /* A broker that leads nothing can still be a replica that others need. */
@@ -26,12 +27,13 @@ static enum stop_gap gap_of_ending(const struct stop_evidence *e)
         /* A drain that has failed is never protected, whatever was ruled before. */
         case ENDING_FAILED:
                 return ruled ?: e->obstacle ?: GAP_NOT_DRAINED;
-        /* Its exit may have caused the outage that the stop was waiting to avoid. A crash takes no turn. */
+        /* The broker's death may have caused the outage that the stop was waiting to avoid. But a broker that
+         * crashed could not have waited for the drain slot, so lacking the slot is no gap. */
         case ENDING_DIED:
                 if (!is_ruled)
                         return leaves_leaders(e) ? GAP_RECORDS_AT_RISK : GAP_UNCHECKED;
                 return ruled == GAP_NO_SLOT ? GAP_NONE : ruled;
-        /* The stop takes nothing more away. */
+        /* The broker is offline already, so its stop harms no further partition. */
         case ENDING_OFFLINE:
                 return GAP_NONE;
         /* A shutdown gives up availability, but not records. */

@@ -19,14 +19,14 @@ enum stop_ending {
         N_STOP_ENDINGS
 };
 
-/* Zeroed, nothing is proven, and the outcome is GAP_UNCHECKED. */
+/* Zeroed evidence proves nothing, and the outcome is GAP_UNCHECKED. */
 struct stop_evidence {
         enum stop_ending ending;
         struct ruling ruling;    /* the last one for this process */
         enum stop_gap obstacle;  /* what a failed drain could not obtain, if that is known */
         enum stop_gap recorded;  /* by an earlier account of the same stop */
         struct stop_proof proof; /* what the process itself has reported */
-        /* The cluster's last counts. The first two may be PROOF_UNKNOWN. */
+        /* The cluster's last counts. `leaders` and `records_at_risk` may be PROOF_UNKNOWN. */
         int64_t leaders, records_at_risk, forced_moves;
         bool keeps_running; /* no stop follows the drain, so the remaining leaders still serve */
 };

@@ -31,7 +31,7 @@ static void note_sighting(struct stop_proof *p, struct proof_sighting seen)
 
 static void note_silence(struct stop_proof *p, bool hangs)
 {
-        /* Such a process was not offline when the stop began, and may have been leading. */
+        /* A process that hangs was not offline when the stop began, and may have been leading. */
         p->leads |= hangs && !p->has_begun;
         p->has_begun = true;
 }
@@ -40,7 +40,8 @@ static void note_followers(struct stop_proof *p, int64_t leaders, int64_t delete
 {
         if (leaders == PROOF_UNKNOWN)
                 return;
-        /* Kafka has fenced the broker or held an election of its own. The truncated logs then look caught up.
+        /* Leaders with lagging followers have left the broker, so Kafka has fenced it or held an election of
+         * its own. The truncated logs then look caught up.
          */
         if (leaders + deleted < p->exposed)
                 p->abandoned = PROOF_UNKNOWN;
@@ -50,7 +51,7 @@ static void note_followers(struct stop_proof *p, int64_t leaders, int64_t delete
 
 bool proof_has_led(const struct stop_proof *p, int64_t leaders)
 {
-        /* A broker that was offline before its stop began has never been seen with any. */
+        /* A broker that was offline before its stop began has never been seen with leaders. */
         return leaders == PROOF_UNKNOWN ? p->leads : leaders > 0;
 }
 
@@ -59,7 +60,8 @@ void proof_note(struct stop_proof *p, const struct proof_event *ev, int64_t lead
         /* No earlier reading limits the loss, because a fenced leader still acknowledges acks=1 writes. */
         if (ev->is_fenced && proof_has_led(p, leaders))
                 p->abandoned = PROOF_UNKNOWN;
-        /* It may have been fenced before the first count, and truncates its records only when it returns. */
+        /* A running broker that is not registered may have been fenced before the first count, and truncates
+         * its records only when it returns. */
         if (ev->runs_unregistered)
                 p->abandoned = PROOF_UNKNOWN;
         if (ev->source == PROOF_SIGHTING)
@@ -82,7 +84,7 @@ void proof_merge(struct stop_proof *p, const struct stop_proof *other)
 
 int64_t proof_records_at_risk(const struct stop_proof *p, int64_t counted)
 {
-        /* Both count the same records, so their sum would count some twice. */
+        /* The broker and the controller count the same records, so their sum would count some twice. */
         return worse(p->abandoned, counted);
 }
 

@@ -12,15 +12,15 @@
 
 #define PROOF_UNKNOWN (-1)
 
-/* Zeroed, the broker has not been queried yet. */
+/* A zeroed proof means that the broker has not been queried yet. */
 struct stop_proof {
         int64_t process_ms; /* names the process; 0: it has not responded, or does not say */
-        int64_t epoch;      /* of its last response */
-        int64_t baseline;   /* its count when the stop began */
-        int64_t abandoned;  /* records since then, or PROOF_UNKNOWN */
+        int64_t epoch;      /* the broker epoch in the last response */
+        int64_t baseline;   /* the broker's count of abandoned records when the stop began */
+        int64_t abandoned;  /* records abandoned during the stop, or PROOF_UNKNOWN */
         int64_t exposed;    /* Kafka: its leaders when their followers were last found behind; else 0 */
         bool has_begun;
-        bool is_counted; /* the broker keeps such a count */
+        bool is_counted; /* the broker counts abandoned records */
         bool leads;      /* when it was last seen, it led partitions or may have */
 };
 
@@ -32,9 +32,10 @@ struct proof_sighting {
 
 enum proof_source {
         PROOF_NOTHING,
-        PROOF_SIGHTING,  /* the broker has responded */
-        PROOF_SILENCE,   /* it has not. If it never has, the stop answers for the whole life of its process */
-        PROOF_HANG,      /* the same, but a Stepdown broker's port has accepted the request */
+        PROOF_SIGHTING, /* the broker has responded */
+        PROOF_SILENCE, /* the broker has not responded. If it never has, the stop reports all that its process
+                          has abandoned */
+        PROOF_HANG,    /* a Stepdown broker's port has accepted the request, but no response came */
         PROOF_FOLLOWERS, /* Apache Kafka counts nothing, so its driver's responses stand in */
 };
 
@@ -46,12 +47,12 @@ struct proof_event {
          * PROOF_UNKNOWN. */
         int64_t leaders, unreplicated;
         int64_t deleted_leaders; /* of `exposed`, those whose topics no longer exist */
-        bool is_fenced;          /* by Apache Kafka */
-        bool runs_unregistered;  /* the same, and its process still runs */
+        bool is_fenced;          /* Apache Kafka has fenced the broker */
+        bool runs_unregistered;  /* the broker is fenced, and its process still runs */
 };
 
-/* Call it only before the verdict, after which the broker is expected to leave. @leaders: the cluster's last
- * count before @ev, or PROOF_UNKNOWN. */
+/* Adds @ev to the proof. Call it only before the verdict, after which the broker is expected to leave.
+ * @leaders: the cluster's last count before @ev, or PROOF_UNKNOWN. */
 void proof_note(struct stop_proof *p, const struct proof_event *ev, int64_t leaders);
 /* Whether the broker may have had leaders, given the cluster's last count, which may be PROOF_UNKNOWN. */
 bool proof_has_led(const struct stop_proof *p, int64_t leaders);
@@ -62,5 +63,5 @@ int64_t proof_records_at_risk(const struct stop_proof *p, int64_t counted);
 
 /* The member `proof`. NULL if out of memory. */
 json_t *proof_to_json(const struct stop_proof *p);
-/* Reads that member of @parent. Without it, the proof is zeroed. */
+/* Reads the member `proof` of @parent. Without it, the proof is zeroed. */
 struct stop_proof proof_from_json(const json_t *parent);

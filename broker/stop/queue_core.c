@@ -14,7 +14,8 @@ bool queue_must_yield(int32_t ahead, int64_t free_ms, int64_t left_ms)
         assert(ahead >= 0);
         if (ahead == 0)
                 return false;
-        /* It would stop without the slot while another broker holds it, which is worse than being unfair. */
+        /* A stop near its deadline would go ahead without the slot while another broker holds it, which is
+         * worse than being unfair. */
         if (left_ms > 0 && left_ms <= QUEUE_URGENT_MS)
                 return false;
         return free_ms < QUEUE_FIRST_MS + (int64_t)(ahead - 1) * QUEUE_NEXT_MS;
@@ -47,7 +48,8 @@ struct queue_report queue_forecast(struct queue_facts f)
         assert(f.position >= 0 && f.position <= f.length);
         if (f.n_turns == 0)
                 return r;
-        /* The median, because one broker's long maintenance says nothing about the others. */
+        /* A turn is estimated by the median, because one broker's long maintenance says nothing about the
+         * others. */
         qsort(f.turns_ms, (size_t)f.n_turns, sizeof(*f.turns_ms), compare_int64);
         r.turn_ms = f.turns_ms[f.n_turns / 2];
         /* Stops that leave the slot free are waiting for something else, such as a broker that is down. */

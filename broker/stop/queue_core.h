@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #define QUEUE_FIRST_MS    15000 /* a free slot is reserved for the first waiter for this long */
-#define QUEUE_NEXT_MS     2000  /* and then opens to one more at this interval */
+#define QUEUE_NEXT_MS     2000  /* after that, the slot opens to one more waiter at this interval */
 #define QUEUE_URGENT_MS   30000 /* a stop with no more time than this does not wait for its turn */
 #define QUEUE_OVERTAKE_MS 600000
 #define QUEUE_SAMPLES     9
@@ -27,7 +27,7 @@ struct queue_facts {
         int32_t length, position; /* position: from 1; 0: the broker is not waiting */
         int32_t nodes;            /* online */
         bool held, all_stopping;
-        int64_t held_ms; /* by the latest holder */
+        int64_t held_ms; /* how long the latest holder has had the slot */
         int64_t turns_ms[QUEUE_SAMPLES];
         int32_t n_turns;
 };
@@ -37,15 +37,15 @@ struct queue_report {
         bool known;
         bool all_stopping; /* SHUTDOWN_POSSIBLE */
         int32_t length, position, nodes;
-        /* One restart; until this broker's turn; until the last waiter is back. They assume one holder at a
-         * time, and are QUEUE_UNKNOWN until a restart has been measured. */
+        /* The time of one restart, the time until this broker's turn, and the time until the last waiter is
+         * back. They assume one holder at a time, and are QUEUE_UNKNOWN until a restart has been measured. */
         int64_t turn_ms, wait_ms, total_ms;
 };
 
 /* Adds a completed restart. Add the newest first: only QUEUE_SAMPLES count. */
 void queue_add_turn(struct queue_facts *facts, int64_t granted_ms, int64_t back_ms);
 struct queue_report queue_forecast(struct queue_facts facts);
-/* JSON null unless it is known; NULL if out of memory. */
+/* JSON null unless the report is known; NULL if out of memory. */
 json_t *queue_to_json(const struct queue_report *report);
-/* Not known unless @object is valid. */
+/* The report is known only if @object is valid. */
 struct queue_report queue_from_json(const json_t *object);

@@ -25,7 +25,7 @@ struct return_policy {
 
 struct return_facts {
         bool responds, in_sync;
-        int64_t in_sync_ms;   /* how long both have held without a break */
+        int64_t in_sync_ms;   /* how long the broker has responded and been in sync without a break */
         int32_t leaders_owed; /* partitions that prefer the broker and have another leader */
 };
 

@@ -6,7 +6,7 @@
 enum effect {
         IGNORED,
         ACCEPTED,     /* the stop goes ahead, and reports the gap */
-        EXCUSES,      /* the same, and it is the reason why other causes are accepted */
+        EXCUSES,      /* the stop goes ahead, and other causes are accepted because of this one */
         REJECTS_LAST, /* waiting cannot end this cause, but it can still end the others */
         DELAYS,
         REJECTS,
@@ -38,14 +38,16 @@ static enum effect plain_effect(enum stop_cause cause, const struct stop_facts *
         /* The controller cannot return before this broker has stopped, so the wait would never end. */
         case CAUSE_CONTROLLER_STOPPED:
                 return holds(f, CAUSE_SLOT_HELD) ? REJECTS_LAST : REJECTS;
-        /* Nor can a holder of the slot return without ZooKeeper. */
+        /* ZooKeeper cannot return before this broker has stopped, and no holder of the slot can return
+         * without it. */
         case CAUSE_ZOOKEEPER_STOPPED:
                 return REJECTS;
         /* The stop cannot be protected, but it should at least come at a safe moment. */
         case CAUSE_QUORUM_UNKNOWN:
         case CAUSE_SLOT_UNUSABLE:
                 return REJECTS_LAST;
-        /* No moment is better than this one, and such a cluster must still be able to restart. */
+        /* No later moment is safer, and a cluster with too few replicas or voters must still be able to
+         * restart. */
         case CAUSE_TOO_FEW_REPLICAS:
                 return p.strict ? REJECTS_LAST : ACCEPTED;
         case CAUSE_TOO_FEW_VOTERS:
@@ -62,17 +64,17 @@ static enum effect plain_effect(enum stop_cause cause, const struct stop_facts *
         /* The platform would kill the broker in the middle of its drain. */
         case CAUSE_BUDGET:
                 return rejects_if_current;
-        /* The stop makes nothing worse, and it may be the cure. */
+        /* The outage exists already, and the restart may be what ends it. */
         case CAUSE_OUTAGE:
                 return p.advisory ? DELAYS : IGNORED;
-        /* Clients notice nothing. */
+        /* A partition with one copy left still serves its clients. */
         case CAUSE_ONE_COPY:
                 return p.one_copy_counts ? DELAYS : IGNORED;
         /* A script must not restart brokers while nothing makes them take turns. The stop of a single node
          * is a shutdown too, but one that never ends. */
         case CAUSE_CLUSTER_SHUTDOWN:
                 return p.advisory && f->cure[cause] == STOP_WAIT_DRAINED ? DELAYS : IGNORED;
-        /* This is a reason to go. */
+        /* A broker that is offline already can stop without harm. */
         case CAUSE_OFFLINE:
                 return IGNORED;
         /* The stop is unsafe or cannot be judged, and that can change. */
@@ -104,7 +106,7 @@ static enum effect effect_of(enum stop_cause cause, const struct stop_facts *f, 
         /* A policy or a deadline forces all stops alike, so they must still take turns. */
         if (p.forced && !is_holder)
                 return ACCEPTED;
-        /* A script that retries would never finish. */
+        /* Only an operator can end this cause, so a script that retries its check would never finish. */
         if (p.advisory && f->cure[cause] > ends_by_itself)
                 return REJECTS;
         return effect;
@@ -122,7 +124,8 @@ struct ruling stop_ruling(const struct stop_facts *facts, struct stop_policy pol
         /* No broker will be left to wait for. A check reports the shutdown instead. */
         if (holds(facts, CAUSE_CLUSTER_SHUTDOWN) && !policy.advisory)
                 return (struct ruling){RULING_GO, CAUSE_CLUSTER_SHUTDOWN, GAP_NONE};
-        /* The stop takes nothing away, and the start that follows may be what the others wait for. */
+        /* The stop of an offline broker harms no partition, and other stops may be waiting for its next
+         * start. */
         if (holds(facts, CAUSE_OFFLINE))
                 return (struct ruling){RULING_GO, CAUSE_OFFLINE, GAP_NONE};
 
@@ -136,14 +139,25 @@ struct ruling stop_ruling(const struct stop_facts *facts, struct stop_policy pol
                         ruling.cause = cause;
                 }
         }
-        /* Only another broker can end that outage, so the stop does not wait. But the outage may now outlast
-         * that broker's return. */
+        /* Only another broker can end the existing outage, so the stop does not wait. But the outage may now
+         * outlast that broker's return. */
         if (facts->prolongs_outage) {
                 ruling.gap = MAX(ruling.gap, (enum stop_gap)GAP_UNSAFE);
                 ruling.cause = greatest == IGNORED ? CAUSE_OUTAGE : ruling.cause;
         }
         ruling.decision = decisions[greatest];
         assert(ruling.decision == RULING_GO || ruling.cause != CAUSE_NONE);
+        return ruling;
+}
+
+struct ruling ruling_amend(struct ruling ruling, struct late_facts facts)
+{
+        if (facts.risks_records)
+                ruling.gap = MAX(ruling.gap, (enum stop_gap)GAP_RECORDS_AT_RISK);
+        if (facts.lacks_slot)
+                ruling.gap = MAX(ruling.gap, (enum stop_gap)GAP_NO_SLOT);
+        if (facts.lacks_check)
+                ruling.gap = MAX(ruling.gap, (enum stop_gap)GAP_UNCHECKED);
         return ruling;
 }
 
@@ -172,7 +186,8 @@ bool stop_waits_for_slot(const struct stop_facts *facts)
 
 bool ruling_may_join(const struct join_facts *f)
 {
-        /* It goes away in any case, and only with the slot do the others know of that. */
+        /* A leaving broker stops in any case, and other stops take that into account only if it holds the
+         * slot. */
         if (f->leaving)
                 return true;
         /* Two hosts that are half stopped would wait for each other. */
@@ -203,10 +218,10 @@ void shutdown_add(struct shutdown_tally *t, const struct shutdown_node *n)
 
 enum shutdown_finding shutdown_judge(const struct shutdown_tally *t)
 {
-        /* A majority is not enough: the others are meant to keep serving. */
+        /* Even if most brokers stop, the remaining ones are meant to keep serving. */
         if (t->staying > 0 || t->stopping == 0)
                 return SHUTDOWN_NONE;
-        /* A broker that has crashed may be back soon. */
+        /* A broker that has crashed may be back soon, so its absence does not prove a shutdown. */
         if (t->missing > 0)
                 return SHUTDOWN_POSSIBLE;
         /* Stops that are spread out may each be followed by a start. */

@@ -15,10 +15,11 @@ struct stop_facts {
 
 enum single_replica_policy { SINGLE_IGNORE, SINGLE_WAIT, SINGLE_REFUSE };
 
-/* Zeroed, it is the policy of a stop with default settings. */
+/* A zeroed policy is that of a stop with default settings. */
 struct stop_policy {
         bool forced;          /* only a holder of the slot delays the stop */
-        bool ignores_holders; /* the caller takes the slot from them, or waits for them in a later step */
+        bool ignores_holders; /* the caller takes the slot from its holders, or waits for them in a later step
+                               */
         bool strict;          /* reject a stop that has too few replicas ever to be safe */
         enum single_replica_policy single;
         /* `stepdown check` tells a script whether to retry. It rejects whatever needs an operator, counts an
@@ -37,19 +38,27 @@ struct ruling {
 };
 
 struct ruling stop_ruling(const struct stop_facts *facts, struct stop_policy policy);
+/* What becomes known of a stop only after its ruling, and changes no decision. */
+struct late_facts {
+        bool lacks_slot;    /* the stop goes ahead although the drain slot does not record its turn */
+        bool risks_records; /* a follower that may be elected is not known to have all records */
+        bool lacks_check;   /* a replica on which the stop relies could not be checked */
+};
+/* Adds the gaps of @facts to @ruling. */
+struct ruling ruling_amend(struct ruling ruling, struct late_facts facts);
 /* The ruling behind a refusal whose error code says that the stop waits @for_slot, or else until it is safe.
  * An earlier controller has @reported none, and a later one rules without the request's `replace`. */
 struct ruling ruling_of_refusal(struct ruling reported, bool for_slot);
 /* The member `safe` of a check: nothing but its turn keeps the broker from stopping. */
 bool stop_is_harmless(const struct stop_facts *facts);
-/* Its member `waits_for_slot`. */
+/* The member `waits_for_slot` of a check. */
 bool stop_waits_for_slot(const struct stop_facts *facts);
 
 /* --- stopping beside the holders of the slot --- */
 
 struct join_facts {
         bool leaving;       /* the broker is about to go away, with or without the slot */
-        bool same_rack;     /* as the holders */
+        bool same_rack;     /* the broker is in the rack of the holders */
         bool overtakes;     /* see queue_overtakes() */
         bool host_has_turn; /* one of the holders goes down with the broker's host */
         bool shares_host;   /* see host_stop_is_shared() */
@@ -71,7 +80,7 @@ struct shutdown_node {
         int64_t asked_ms;
 };
 
-/* Zero it, and add every node. */
+/* A tally begins as {0}, and shutdown_add() adds every node to it. */
 struct shutdown_tally {
         int32_t stopping, staying, missing;
         int64_t first_ms, last_ms;

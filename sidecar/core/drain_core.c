@@ -715,8 +715,8 @@ static void consider_exit(struct drain *d, int64_t now_ms, struct drain_effects 
                 give_up_without_controller(d, now_ms, fx);
                 return;
         }
-        if (d->ruling.decision == RULING_NONE)
-                d->ruling.gap = GAP_UNCHECKED;
+        d->ruling = ruling_amend(d->ruling,
+                                 (struct late_facts){.lacks_check = d->ruling.decision == RULING_NONE});
         end(d, DRAIN_INCOMPLETE, DRAIN_WHY_BROKER_SILENT, now_ms, fx);
 }
 

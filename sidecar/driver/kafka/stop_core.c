@@ -175,9 +175,9 @@ static int obey_followers(struct step *s, bool may_hurry, struct ruling *ret)
 }
 
 /* Kafka elects any in-sync follower, and the old leader then truncates what that one lacks. */
-static enum stop_gap gap_of_records(const struct step *s)
+static bool risks_records(const struct step *s)
 {
-        return step_shortfall(s).records == 0 ? GAP_NONE : GAP_RECORDS_AT_RISK;
+        return step_shortfall(s).records != 0;
 }
 
 /* --- without the slot --- */
@@ -197,7 +197,7 @@ static bool force_has_waited(struct step *s)
 static int clear_without_slot(struct step *s, struct ruling ruling)
 {
         assert(ruling.decision == RULING_GO && (is_forced(s) || stop_cause_is_exit(ruling.cause)));
-        ruling.gap = MAX(ruling.gap, (enum stop_gap)GAP_NO_SLOT);
+        ruling = ruling_amend(ruling, (struct late_facts){.lacks_slot = true});
         return step_reply(s,
                           (struct step_reply){.kind = REPLY_STATE, .state = STATE_CLEARED, .ruling = ruling});
 }
@@ -218,12 +218,12 @@ static int go_without_slot(struct step *s)
                 return r;
         if (takes_exit || (is_forced(s) && force_has_waited(s)))
                 return clear_without_slot(s, ruling);
-        return wait_for(s, CAUSE_SLOT_UNAVAILABLE, GAP_NO_SLOT);
+        return wait_for(s, CAUSE_SLOT_UNAVAILABLE, stop_cause_gap(CAUSE_SLOT_UNAVAILABLE));
 }
 
 /* --- a cluster shutdown --- */
 
-static int reply_shutdown(struct step *s, enum stop_gap gap)
+static int reply_shutdown(struct step *s, struct late_facts facts)
 {
         bool may_lead;
 
@@ -236,11 +236,14 @@ static int reply_shutdown(struct step *s, enum stop_gap gap)
         may_lead = s->remaining > 0 || (s->did[STEP_VIEW] != STEP_OK && node_of(s) && node_of(s)->registered);
         /* SIGTERM moves leaders in a shutdown too. The followers may be stopping, so the stop does not wait.
          */
-        if (ask_of(s)->before_stop && may_lead && gap_of_records(s) != GAP_NONE)
-                gap = GAP_RECORDS_AT_RISK;
-        return step_reply(s, (struct step_reply){.kind = REPLY_STATE,
-                                                 .state = STATE_CLUSTER_STOP,
-                                                 .ruling = {RULING_GO, CAUSE_CLUSTER_SHUTDOWN, gap}});
+        if (ask_of(s)->before_stop && may_lead && risks_records(s))
+                facts = (struct late_facts){.risks_records = true};
+        return step_reply(
+                s, (struct step_reply){
+                           .kind = REPLY_STATE,
+                           .state = STATE_CLUSTER_STOP,
+                           .ruling = ruling_amend(
+                                   (struct ruling){RULING_GO, CAUSE_CLUSTER_SHUTDOWN, GAP_NONE}, facts)});
 }
 
 /* Brokers that stop at once would take the slot's topic away from the other sidecars before they read it. */
@@ -250,7 +253,7 @@ static int join_shutdown(struct step *s)
 
         if (spreads && !ask_of(s)->hurried && !is_forced(s))
                 return wait_for(s, CAUSE_SHUTDOWN_SPREADS, GAP_NONE);
-        return reply_shutdown(s, GAP_NONE);
+        return reply_shutdown(s, (struct late_facts){0});
 }
 
 static int declare_shutdown(struct step *s)
@@ -276,7 +279,7 @@ static int declare_shutdown(struct step *s)
                 if (ask_of(s)->cluster_stop)
                         c->shutdown =
                                 (struct known_shutdown){.source = DECLARED_LOCAL, .began_ms = s->now_ms};
-                return reply_shutdown(s, GAP_NO_SLOT);
+                return reply_shutdown(s, (struct late_facts){.lacks_slot = true});
         }
         text_copy(c->shutdown.drain_id, sizeof(c->shutdown.drain_id), ask_of(s)->drain_id);
         return join_shutdown(s);
@@ -290,7 +293,8 @@ static int follow_unrecorded(struct step *s)
                 return GO_ON;
         if (!s->did[STEP_READ])
                 return STEP_READ;
-        return s->access == SLOT_READ ? STEP_WRITE_TIME : reply_shutdown(s, GAP_NO_SLOT);
+        return s->access == SLOT_READ ? STEP_WRITE_TIME
+                                      : reply_shutdown(s, (struct late_facts){.lacks_slot = true});
 }
 
 /* A broker that will not start again would hold the slot until its lease expires. */
@@ -472,10 +476,10 @@ static int give_verdict(struct step *s, enum step_state verdict)
                 r = obey_followers(s, verdict == STATE_DRAINED, &ruling);
         if (r != GO_ON)
                 return r;
-        ruling.gap = MAX(ruling.gap, gap_of_records(s));
         /* A spare that is only known to be in the ISR may be stuck. */
-        if (step_shortfall(s).has_unchecked_spare)
-                ruling.gap = MAX(ruling.gap, (enum stop_gap)GAP_UNCHECKED);
+        ruling = ruling_amend(ruling,
+                              (struct late_facts){.risks_records = risks_records(s),
+                                                  .lacks_check = step_shortfall(s).has_unchecked_spare});
         if (h->ready_ms == 0)
                 h->ready_ms = SLOT_NOW;
         h->remaining = s->remaining;

@@ -264,8 +264,8 @@ bool step_finds_unregistered(const struct step *s)
         /* A pod's hook knows no process, but the kubelet runs it only in a live container. */
         bool runs = ask && s->request->local_stop &&
                     (ask->main_pid > 0 || strcmp(ask->requested_by, "preStop") == 0);
-        /* That stop has accounted for its process. A later one may have led before it was in sync everywhere.
-         */
+        /* The stop that holds the slot has already reported on the process that it ended. A process that
+         * started after it may have led before it was in sync everywhere. */
         bool has_stopped = h && h->host[0] && h->ready_ms != 0 && h->synced_ms == 0 && !h->restarted;
 
         if (!runs || !s->view->controller_available || has_stopped)
