@@ -270,6 +270,8 @@ void admin_put_drain(struct http_request *r)
         q.cluster_stop = b.cluster_shutdown;
         q.force = b.force;
         q.overrule = http_query(r, "overrule") != NULL;
+        q.may_decline = http_query(r, "may_decline") != NULL && b.deadline_ms > STOP_WITHDRAWAL_MS;
+        b.deadline_ms -= q.may_decline ? STOP_WITHDRAWAL_MS : 0;
         q.deadline_ms = b.deadline_ms > 0 ? clock_real_ms() + b.deadline_ms : 0;
         http_wait_begin(r);
         controller_drain_start(admin_of(r)->env.controller, &q, on_drain, r); /* copies the strings */

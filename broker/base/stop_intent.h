@@ -11,6 +11,11 @@ enum stop_intent {
         STOP_INTENT_RESTART,
 };
 
+/* Near a drain's deadline, the controller forces moves that lose records, unless the caller may decline the
+ * stop. Release 0.7 and earlier ones do not know of such callers. In a request and in ZooKeeper, the deadline
+ * of one is therefore written this much later, by which time it has withdrawn its drain. */
+#define STOP_WITHDRAWAL_MS 60000
+
 const char *stop_intent_name(enum stop_intent intent);
 /* @name NULL means STOP_INTENT_STOP. -EINVAL for an unknown name. */
 int stop_intent_parse(const char *name, enum stop_intent *ret) must_check;

@@ -19,17 +19,12 @@ static bool misses(const struct health_member *a, const struct health_member *b)
         return health_peers_contain(&a->report.unreachable, b->id);
 }
 
-static bool mentions(const struct health_member *a, const struct health_member *b)
-{
-        return misses(a, b) || health_peers_contain(&a->report.acknowledged, b->id);
-}
-
 /* A dead broker is unreachable too, until its session expires. Only one that has written about the link is
  * known to be alive. */
 static bool is_broken(const struct health_member *a, const struct health_member *b)
 {
-        return a != b && takes_part(a) && takes_part(b) && (misses(a, b) || misses(b, a)) && mentions(a, b) &&
-               mentions(b, a);
+        return a != b && takes_part(a) && takes_part(b) && (misses(a, b) || misses(b, a)) &&
+               health_report_mentions(&a->report, b->id) && health_report_mentions(&b->report, a->id);
 }
 
 static bool reaches_minority(const struct cluster *c, size_t self)

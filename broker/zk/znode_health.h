@@ -70,6 +70,12 @@ struct health_report {
         struct health_peers acknowledged; /* brokers that report this one as unreachable */
 };
 
+/* Whether the report names the link to @peer, which shows that its author ran after that link had broken. */
+static inline bool health_report_mentions(const struct health_report *r, int32_t peer)
+{
+        return health_peers_contain(&r->unreachable, peer) || health_peers_contain(&r->acknowledged, peer);
+}
+
 /* A registered broker with its report, which is zeroed if it has none. */
 struct health_member {
         int32_t id;

@@ -89,7 +89,9 @@ static int put_holder(const struct slot_holder *h, struct buf *out)
         r = r < 0 ? r : put_text(out, "state", state_names[h->state]);
         r = r < 0 ? r : put_number(out, "since_ms", h->since_ms);
         r = r < 0 ? r : put_number(out, "expires_ms", h->expires_ms);
-        r = r < 0 ? r : put_number(out, "deadline_ms", h->deadline_ms);
+        r = r < 0 ? r : put_number(out, "deadline_ms", h->deadline_ms + (h->may_decline ? STOP_WITHDRAWAL_MS : 0));
+        if (h->may_decline)
+ r = r < 0 ? r : buf_append_str(out, ",\"may_decline\":true");
         if (h->lease_ms > 0)
                 r = r < 0 ? r : put_number(out, "lease_ms", h->lease_ms);
         if (h->forced_moves > 0) {
@@ -251,6 +253,8 @@ static int take_holder(const json_t *o, struct slot_holder *h)
         r = r < 0 ? r : take_text(o, "requested_by", h->requested_by);
         if (r < 0)
                 return r;
+        h->may_decline = json_is_true(json_object_get(o, "may_decline")) && h->deadline_ms > STOP_WITHDRAWAL_MS;
+        h->deadline_ms -= h->may_decline ? STOP_WITHDRAWAL_MS : 0;
         h->state = (enum slot_state)state;
         h->leaders = (int32_t)leaders;
         return 0;
@@ -342,6 +346,23 @@ static int take_all(const json_t *o, struct znode_slot *s)
                 r = r < 0 ? r : take_number(o, "shutdown_epoch", 0, INT64_MAX, &s->shutdown_epoch);
         r = r < 0 ? r : take_failures(json_object_get(o, "failures"), s);
         return r < 0 ? r : take_due(json_object_get(o, "leadership_due"), s);
+}
+
+void znode_slot_copy(struct znode_slot *to, const struct znode_slot *from)
+{
+        to->shutdown = from->shutdown;
+        to->shutdown_epoch = from->shutdown_epoch;
+        to->last_held_ms = from->last_held_ms;
+        to->n_holders = from->n_holders;
+        to->n_waiting = from->n_waiting;
+        to->n_ended = from->n_ended;
+        to->n_due = from->n_due;
+        to->n_failures = from->n_failures;
+        memcpy(to->holders, from->holders, from->n_holders * sizeof(*from->holders));
+        memcpy(to->waiting, from->waiting, from->n_waiting * sizeof(*from->waiting));
+        memcpy(to->ended, from->ended, from->n_ended * sizeof(*from->ended));
+        memcpy(to->due, from->due, from->n_due * sizeof(*from->due));
+        memcpy(to->failures, from->failures, from->n_failures * sizeof(*from->failures));
 }
 
 int znode_slot_decode(const char *s, size_t len, struct znode_slot *ret)

@@ -17,6 +17,8 @@
  * A holder that went down while it was draining has "suspended". A shutdown has "shutdown_epoch", and earlier
  * holders have "before_shutdown". An older controller drops all three.
  *
+ * A holder with "may_decline" has a "deadline_ms" that is STOP_WITHDRAWAL_MS late, for older controllers.
+ *
  * "failures" is omitted if empty: [{"broker":2,"count":1,"at_ms":…,"delays_return":true}]. An older
  * controller drops it, and returns leadership as after a drain.
  *
@@ -57,6 +59,7 @@ struct slot_holder {
         bool concurrent;
         bool before_shutdown; /* its drain was granted before a shutdown, and outlasts it */
         bool suspended;       /* SLOT_DOWN: its drain resumes if the same process registers again */
+        bool may_decline; /* no stop follows its deadline */
         enum slot_state state;
         enum stop_intent intent;
         int64_t since_ms, expires_ms, deadline_ms; /* deadline 0: none */
@@ -117,7 +120,7 @@ enum shutdown_phase {
         N_SHUTDOWN_PHASES
 };
 
-/* About 400 KB: for the heap. */
+/* About 400 KB: for the heap. A new member belongs in znode_slot_copy() too. */
 struct znode_slot {
         enum shutdown_phase shutdown;
         int64_t shutdown_epoch; /* no broker epoch was higher when it was declared; 0: not stored */
@@ -132,6 +135,8 @@ struct znode_slot {
         int64_t last_held_ms; /* not in the znode; the controller's own clock */
 };
 
+/* Copies only the entries that are in use, because every poll of a drain takes a copy. */
+void znode_slot_copy(struct znode_slot *to, const struct znode_slot *from);
 /* Adds @broker to `due` unless it is there. A full list drops its oldest entry. */
 void znode_slot_add_due(struct znode_slot *s, int32_t broker);
 /* Returns false if @broker was not in `due`. */

@@ -63,7 +63,7 @@ static void format_url(const struct driver_request *q, char url[URL_SIZE])
 {
         char id[32] = "", value[3 * DRAIN_TEXT_MAX] = "", host[1 + HOST_QUERY_SIZE] = "";
         char abandoned[48] = "";
-        const char *query = "";
+        const char *query = "", *declines = "";
 
         if (routes[q->op].suffix)
                 (void)snprintf(id, sizeof(id), "%" PRId32 "%s", q->broker, routes[q->op].suffix);
@@ -95,22 +95,20 @@ static void format_url(const struct driver_request *q, char url[URL_SIZE])
         if (q->op == DRIVER_DRAIN_START && q->ask->proof.abandoned != 0)
                 (void)snprintf(abandoned, sizeof(abandoned), "%cabandoned_records=%" PRId64,
                                query[0] || host[0] ? '&' : '?', q->ask->proof.abandoned);
-        (void)snprintf(url, URL_SIZE, "%s%s%s%s%s%s%s", q->endpoint, routes[q->op].prefix, id, query, value,
-                       host, abandoned);
+        if (q->op == DRIVER_DRAIN_START && q->ask->may_decline)
+                declines = query[0] || host[0] || abandoned[0] ? "&may_decline=1" : "?may_decline=1";
+        (void)snprintf(url, URL_SIZE, "%s%s%s%s%s%s%s%s", q->endpoint, routes[q->op].prefix, id, query, value,
+                       host, abandoned, declines);
 }
-
-/* Near its deadline, the controller forces moves that lose records. A caller that may decline the stop
- * therefore names a later one, by which it has withdrawn its drain. */
-#define WITHDRAWAL_MS 60000
 
 char *api_format_ask(const struct stop_request *ask)
 {
         cleanup_with(json_decrefp) json_t *o = NULL;
 
-        o = json_pack(
-                "{s:I, s:s, s:s, s:s, s:I}", "epoch", (json_int_t)ask->epoch, "drain_id", ask->drain_id,
-                "reason", ask->reason, "requested_by", ask->requested_by, "deadline_ms",
-                (json_int_t)(MAX(ask->deadline_ms, INT64_C(1)) + (ask->may_decline ? WITHDRAWAL_MS : 0)));
+        o = json_pack("{s:I, s:s, s:s, s:s, s:I}", "epoch", (json_int_t)ask->epoch, "drain_id", ask->drain_id,
+                      "reason", ask->reason, "requested_by", ask->requested_by, "deadline_ms",
+                      (json_int_t)(MAX(ask->deadline_ms, INT64_C(1)) +
+                                   (ask->may_decline ? STOP_WITHDRAWAL_MS : 0)));
         if (o && ask->lease_ms > 0 && json_object_set_new(o, "lease_ms", json_integer(ask->lease_ms)) < 0)
                 return NULL;
         if (o && ask->replace && json_object_set_new(o, "replace", json_true()) < 0)

@@ -173,6 +173,14 @@ class Records(Base):
         b.stop()
         b.start()
 
+    def test_a_caller_that_may_decline_has_its_real_deadline_recorded(self):
+        self.cluster.create_topic("declined", 3, 3)
+        self.cluster.client("drain", 2, "--wait", "--restart", "--before-stop", "--deadline", "10min",
+                            "--endpoints", self.cluster.endpoints(), check=True)
+        self.addCleanup(self.undo, 2)
+        status = self.cluster.get("/v1/brokers/2/drain")
+        self.assertAlmostEqual(status["deadline_ms"] - status["since_ms"], 600000, delta=30000)
+
     def test_a_drain_that_is_undone_or_replaced_leaves_its_record(self):
         self.cluster.create_topic("undone", 12, 3)
         led = len(self.leaders(2))

@@ -30,8 +30,6 @@ static void set_rank(struct controller *c, struct ctx_broker *b, enum leader_ran
         }
         slog_notice("broker-demoted", "a broker is demoted; moving its leadership to others",
                     SL_INT("broker", b->id), SL_STR("leaving", rank == RANK_LEAVING ? "yes" : "no"));
-        /* A dead broker is still registered, and must not take over. */
-        voice_ask_all(c, NULL);
 }
 
 /* Whether the leadership of @p is about to leave the demoted broker @b. */

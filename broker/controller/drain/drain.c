@@ -324,8 +324,7 @@ static bool topic_is_served(struct controller *c, struct drain *d, const char *t
                     !sender_coordinators_loading(leader->sender))
                         continue;
                 serve = false;
-                if (sender_idle(leader->sender))
-                        sender_brokers_changed(leader->sender);
+                sender_ping(leader->sender);
         }
         return serve;
 }
@@ -413,6 +412,7 @@ void drain_fill_limits(struct controller *c, const struct ctx_broker *b, struct 
         const struct drain *d = b->drain;
 
         f->overruled = d->overruled;
+        f->may_decline = d->may_decline;
         f->signalled = !list_empty(&d->shutdowns);
         if (d->deadline_ms > 0)
                 f->deadline_ms = MAX(loop_now_ms(c->loop) + d->deadline_ms - clock_real_ms(), INT64_C(1));

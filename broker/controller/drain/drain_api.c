@@ -157,6 +157,7 @@ void controller_drain_start(struct controller *c, const struct drain_request *r,
         }
         q->fn = fn;
         q->deadline_ms = r->deadline_ms;
+        q->may_decline = r->may_decline;
         q->lease_ms = r->lease_ms;
         q->abandoned = r->abandoned;
         q->replace = r->replace;

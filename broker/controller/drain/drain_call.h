@@ -12,7 +12,7 @@ struct drain_call {
         enum ask ask;
         int32_t broker_id;
         int64_t broker_epoch, deadline_ms, lease_ms, wait_ms, abandoned;
-        bool replace, refreshed, cluster_stop, force, overrule;
+        bool replace, refreshed, cluster_stop, force, overrule, may_decline;
         bool follows, leaving; /* ControlledShutdown */
         enum stop_intent intent;
         struct host_stop host;

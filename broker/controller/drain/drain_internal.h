@@ -18,6 +18,7 @@ struct drain {
         int64_t telling_since_ms; /* nothing moves any more, but not all brokers have been told; 0: not so */
         enum stop_gap host_gap;   /* of the last ruling on its whole host */
         int64_t roll_call;        /* for which `shutdowns` wait; 0: none has begun */
+        bool may_decline;         /* of the request that set the deadline */
         bool stop_gave_up;
         bool overruled;     /* an operator has forced it */
         bool leaders_move;  /* followers wait: the last step found leaderships that can move */

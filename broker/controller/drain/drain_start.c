@@ -115,6 +115,7 @@ static bool ask_apply(struct controller *c, struct slot_op *op, struct znode_slo
                              .reason = q->reason,
                              .requested_by = q->requested_by,
                              .deadline_ms = q->deadline_ms,
+                             .may_decline = q->may_decline,
                              .lease_ms = q->lease_ms,
                              .intent = q->intent,
                              .host = q->host,

@@ -272,7 +272,7 @@ static void pump(struct controller *c)
         while (!s->writing && !list_empty(&s->ops) && ctl_is_active(c) && ctl_lease(c)) {
                 struct slot_op *op = list_entry(s->ops.next, struct slot_op, node);
 
-                *s->next = *s->cur;
+                znode_slot_copy(s->next, s->cur);
                 s->demotions_changed = false;
                 if (op->apply(c, op, s->next)) {
                         s->writing = submit(c) == 0;
@@ -282,7 +282,7 @@ static void pump(struct controller *c)
                 }
                 list_remove(&op->node);
                 /* Not worth a write, but worth knowing: renewals, and who waits since when. */
-                *s->cur = *s->next;
+                znode_slot_copy(s->cur, s->next);
                 op->done(c, op, 0);
         }
 }
@@ -307,14 +307,35 @@ static bool hosts_replicas(const struct controller *c, const struct ctx_broker *
         return false;
 }
 
+/* A sick broker's stop may begin beside the holder of the slot. If that broker recovers, each of the two
+ * stops can wait for the replicas of the other. */
+static bool blocks_first_holder(const struct controller *c, const struct znode_slot *s,
+                                const struct ctx_broker *b)
+{
+        const struct slot_holder *ahead = b && b->drain ? slot_ahead_of(s, b->id) : NULL;
+        const struct ctx_broker *first = ahead ? ctx_broker(&c->ctx, ahead->broker) : NULL;
+
+        /* A stop that ends in any case ends the wait too. */
+        if (!first || !first->drain || first->released || b->released || b->drain->overruled)
+                return false;
+        return first->has_waited && b->has_waited && !slot_is_not_needed(c, b);
+}
+
 bool slot_follow_brokers(const struct controller *c, struct znode_slot *s, const struct slot_peer *peers,
                          size_t n_peers, const struct slot_now *now)
 {
         bool changed = slot_settle(s, peers, n_peers, now);
 
-        for (size_t i = s->n_holders; i-- > 0;)
-                if (!hosts_replicas(c, ctx_broker(&c->ctx, s->holders[i].broker)))
+        for (size_t i = s->n_holders; i-- > 0;) {
+                const struct ctx_broker *b = ctx_broker(&c->ctx, s->holders[i].broker);
+
+                if (!hosts_replicas(c, b)) {
                         changed |= slot_release_empty(s, s->holders[i].broker, now);
+                } else if (s->holders[i].state == SLOT_DRAINING && blocks_first_holder(c, s, b)) {
+                        slot_requeue(s, b->id, now);
+                        changed = true;
+                }
+        }
         return changed;
 }
 
@@ -347,7 +368,7 @@ int slot_describe(const struct controller *c, int32_t broker, struct arena *a, s
 
         if (!s || !demotions)
                 return -ENOMEM;
-        *s = *c->drains->slot.cur;
+        znode_slot_copy(s, c->drains->slot.cur);
         *demotions = c->drains->slot.demotions;
         for (size_t i = 0; i < s->n_holders; i++) {
                 struct slot_holder h = s->holders[i];

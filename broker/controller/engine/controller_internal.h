@@ -277,8 +277,8 @@ struct writer_plan { /* what a partition is to become; in flight until it has be
         struct alter_item *alter; /* an ISR that its leader proposed; to.kind is NONE */
         int32_t *isr;             /* becomes the partition's on success */
         int32_t old_leader;
-        uint32_t bounces;     /* of the partition when this was decided */
-        bool prefer, unclean; /* of the partition when this was decided: settled by it */
+        uint32_t bounces; /* of the partition when this was decided */
+        bool unclean;     /* of the partition when this was decided: settled by it */
         bool makes_dir, makes_state;
         bool announced, forced; /* it completes the partition's move; without waiting for the successor */
         int op;                 /* index of its last operation in the multi */
@@ -334,7 +334,7 @@ void voice_ask_all(struct controller *c, const struct ctx_broker *except); /* fo
 void voice_heard(struct controller *c, struct ctx_broker *b);              /* it has answered something */
 void voice_check(struct controller *c); /* now and then, while there are drains */
 /* Whether @b has just responded. Otherwise it is asked to, without a change of its voice. */
-bool voice_confirm(struct controller *c, struct ctx_broker *b);
+bool voice_confirm(struct controller *c, const struct ctx_broker *b);
 
 /* --- health.c --- */
 void health_fill(const struct controller *c, struct ctx_broker *b); /* as last reported */

@@ -16,38 +16,50 @@ struct health_call {
                 int32_t id;
                 int64_t epoch;
                 struct health_report report;
+                struct health_peers unconfirmed; /* as in struct ctx_broker */
         } reports[];
 };
 
-/* Whether the report of @author names its link to @peer. */
-static bool mentions(const struct health_call *all, int32_t author, int32_t peer)
+static const struct reported_health *find_report(const struct health_call *all, int32_t id)
 {
-        for (const struct reported_health *r = all->reports; r < all->reports + all->n; r++)
-                if (r->id == author)
-                        return health_peers_contain(&r->report.unreachable, peer) ||
-                               health_peers_contain(&r->report.acknowledged, peer);
-        return false;
+        for (size_t i = 0; all && i < all->n; i++)
+                if (all->reports[i].id == id)
+                        return &all->reports[i];
+        return NULL;
+}
+
+/* A link stays confirmed until it works again. The peer's report vanishes with its session, which is when an
+ * election needs to know which follower was cut off before the others. */
+static void find_unconfirmed(struct reported_health *r, const struct health_call *now,
+                             const struct health_call *before)
+{
+        const struct reported_health *old = find_report(before, r->id);
+
+        r->unconfirmed.n = 0;
+        for (int32_t i = 0; i < r->report.unreachable.n; i++) {
+                int32_t id = r->report.unreachable.ids[i];
+                const struct reported_health *peer = find_report(now, id);
+                bool is_confirmed = peer && health_report_mentions(&peer->report, r->id);
+                bool was_confirmed = old && old->epoch == r->epoch &&
+                                     health_peers_contain(&old->report.unreachable, id) &&
+                                     !health_peers_contain(&old->unconfirmed, id);
+
+                if (!is_confirmed && !was_confirmed)
+                        r->unconfirmed.ids[r->unconfirmed.n++] = id;
+        }
 }
 
 void health_fill(const struct controller *c, struct ctx_broker *b)
 {
-        const struct health_call *last = c->health.last;
+        static const struct reported_health none;
+        const struct reported_health *r = find_report(c->health.last, b->id);
 
-        b->health = (struct health_status){0};
-        b->unreachable.n = 0;
-        for (size_t i = 0; last && i < last->n; i++) {
-                const struct reported_health *r = &last->reports[i];
-
-                /* A report from an earlier broker epoch says nothing about the current process. */
-                if (r->id != b->id || r->epoch != b->epoch)
-                        continue;
-                b->health = r->report.status;
-                b->unreachable = r->report.unreachable;
-        }
-        b->unconfirmed.n = 0;
-        for (int32_t i = 0; last && i < b->unreachable.n; i++)
-                if (!mentions(last, b->unreachable.ids[i], b->id))
-                        b->unconfirmed.ids[b->unconfirmed.n++] = b->unreachable.ids[i];
+        /* A report from an earlier broker epoch says nothing about the current process. */
+        if (!r || r->epoch != b->epoch)
+                r = &none;
+        b->health = r->report.status;
+        b->unreachable = r->report.unreachable;
+        b->unconfirmed = r->unconfirmed;
 }
 
 static void take_report(struct controller *c, struct ctx_broker *b)
@@ -172,6 +184,8 @@ static void on_health(struct controller *c, struct ctl_call *call, bool active)
                 free(q);
                 return;
         }
+        for (size_t i = 0; i < q->n; i++)
+                find_unconfirmed(&q->reports[i], q, c->health.last);
         free(c->health.last);
         c->health.last = q;
         c->health.candidacy = q->candidacy;
@@ -194,6 +208,7 @@ void controller_on_health(struct controller *c, const struct health_member *memb
                 return; /* the last reports stay in force until the next change */
         *q = (struct health_call){.candidacy = candidacy, .n = n};
         for (size_t i = 0; i < n; i++)
-                q->reports[i] = (struct reported_health){members[i].id, members[i].epoch, members[i].report};
+                q->reports[i] = (struct reported_health){
+                        .id = members[i].id, .epoch = members[i].epoch, .report = members[i].report};
         ctl_post(c, &q->call, on_health);
 }

@@ -9,7 +9,6 @@
 
 #include "base/slog.h"
 #include "controller/engine/roll_call.h"
-#include "controller/model/follower_state_core.h"
 #include "wire/leader_and_isr.h"
 
 static bool is_planned(const struct ctx_broker *leader, enum election_kind kind)
@@ -77,13 +76,6 @@ static bool is_unverified(struct ctx_partition *p, int32_t broker_id)
         return slot && slot->unverified;
 }
 
-static bool is_cut_off(const struct ctx_broker *follower, int32_t leader)
-{
-        return follower_has_broken_link(&(struct election_replica){.unreachable = &follower->unreachable,
-                                                                   .unconfirmed = &follower->unconfirmed},
-                                        leader);
-}
-
 static void report_unverified(struct controller *c, const struct ctx_partition *p)
 {
         int64_t suppressed;
@@ -95,7 +87,8 @@ static void report_unverified(struct controller *c, const struct ctx_partition *
                             SL_INT("to", p->move.successor), SL_INT("suppressed", suppressed));
 }
 
-/* The next controller would find the move without its count, and report a clean drain. */
+/* A forced move is written only once its count is stored, or the next controller would report a clean drain.
+ */
 static enum move_action force_once_counted(struct controller *c, struct ctx_partition *p)
 {
         if (!p->move.counted)
@@ -126,8 +119,8 @@ enum move_action moves_admit(struct controller *c, struct ctx_partition *p, cons
         f.supported = sender_may_transfer(leader->sender);
         f.sick = to->kind == ELECTION_SICK;
         f.unverified = is_unverified(p, to->leader) && !is_unverified(p, p->leader);
-        f.cut_off = successor && is_cut_off(successor, p->leader);
-        f.unheard = successor && !move_is_announced(&p->move) && !voice_confirm(c, successor);
+        f.cut_off = successor && broker_has_broken_link(successor, p->leader);
+        f.unheard = successor && !voice_confirm(c, successor);
         if (leader->drain)
                 c->events->drain_limits(c, leader, &f);
         count(c, &p->move, -1);

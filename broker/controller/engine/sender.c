@@ -788,9 +788,10 @@ void sender_kick_all(struct controller *c)
 
 void sender_ping(struct sender *s)
 {
-        if (!s || !sender_idle(s))
+        if (!s)
                 return;
-        sender_brokers_changed(s);
+        if (sender_idle(s))
+                sender_brokers_changed(s);
         sender_kick(s);
 }
 

@@ -78,10 +78,8 @@ int topic_settings_init(struct controller *c)
 void topic_settings_tick(struct controller *c)
 {
         map_for_each (struct ctx_broker, b, c->ctx.brokers)
-                if (sender_settings_unknown(b->sender)) {
-                        sender_brokers_changed(b->sender); /* a small request, whose response has the news */
-                        sender_kick(b->sender);
-                }
+                if (sender_settings_unknown(b->sender))
+                        sender_ping(b->sender); /* its response reports whether that is still so */
 }
 
 void topic_settings_forget(struct controller *c)

@@ -1,7 +1,7 @@
-/* Which brokers answer. ZooKeeper knows a broker as long as its session lasts, which is many seconds after
- * its process has died or stands still; to hand leadership to such a one would take partitions away from
- * their clients. So before a drain hands anything over it asks all others for a sign of life, and whoever
- * stops answering on the way gets nothing more. */
+/* Which brokers respond. A broker stays registered until its session expires, which is many seconds after its
+ * process has died or frozen, and partitions that moved to it would be unavailable for that long. A broker
+ * that leaves a request unanswered is therefore marked as silent, and every planned move first confirms that
+ * its successor has just responded. */
 #include "base/slog.h"
 #include "controller/engine/controller_internal.h"
 
@@ -21,20 +21,15 @@ void voice_ask_all(struct controller *c, const struct ctx_broker *except)
                         continue;
                 b->voice = VOICE_ASKED;
                 b->asked_ms = loop_now_ms(c->loop);
-                sender_brokers_changed(b->sender); /* a small request that changes nothing */
-                sender_kick(b->sender);
+                sender_ping(b->sender);
         }
 }
 
-bool voice_confirm(struct controller *c, struct ctx_broker *b)
+bool voice_confirm(struct controller *c, const struct ctx_broker *b)
 {
         if (!b->sender || (b->heard_ms != 0 && loop_now_ms(c->loop) - b->heard_ms <= RECENT_MS))
                 return true;
-        /* The response to a request that is under way will do. */
-        if (sender_waits_since_ms(b->sender) == 0) {
-                sender_brokers_changed(b->sender);
-                sender_kick(b->sender);
-        }
+        sender_ping(b->sender);
         return false;
 }
 

@@ -153,7 +153,9 @@ static void settle_written(struct ctx_partition *p, const struct writer_plan *pl
                         p->slots[i].bounced = false;
         settle_unchanged(p);
         p->renew = renew;
-        p->prefer = p->prefer && !pl->prefer;
+        /* A drain's move may have come first. The next decision grants the wish or drops it. */
+        p->prefer = p->prefer && p->leader != p->replicas[0];
+        p->again |= p->prefer;
         p->unclean = p->unclean && !pl->unclean;
 }
 
@@ -172,7 +174,6 @@ static bool decide(struct controller *c, struct ctx_partition *p, struct writer_
                 election_decide(&in, &ret->to);
         ret->announced = !in.stay && p->move.state != MOVE_NONE;
         ret->forced = action == MOVE_FORCE;
-        ret->prefer = p->prefer && !in.stay;
         ret->unclean = p->unclean && !ret->to.reports_due;
         if (ret->to.kind != ELECTION_NONE)
                 return true;

@@ -1,6 +1,7 @@
 #include "controller/model/conditions.h"
 
 #include "controller/model/context.h"
+#include "controller/model/follower_state_core.h"
 
 static unsigned when(bool holds, enum replica_condition condition)
 {
@@ -14,6 +15,13 @@ unsigned conditions_of_broker(const struct ctx_broker *b)
         return when(b->voice != VOICE_HEARD, IS_UNHEARD) | when(b->rank != RANK_NORMAL, IS_DEMOTED) |
                when(b->health.stepped_down, IS_SICK) | when(b->drain, IS_DRAINING) |
                when(b->released, IS_RELEASED) | when(b->stopping, IS_STOPPING) | when(!b->alive, IS_OFFLINE);
+}
+
+bool broker_has_broken_link(const struct ctx_broker *b, int32_t peer)
+{
+        return follower_has_broken_link(
+                &(struct election_replica){.unreachable = &b->unreachable, .unconfirmed = &b->unconfirmed},
+                peer);
 }
 
 unsigned conditions_of_slot(const struct ctx_partition *p, const struct ctx_slot *s)

@@ -3,6 +3,7 @@
 
 #include "controller/model/conditions.h"
 #include "controller/model/epoch_core.h"
+#include "controller/model/follower_state_core.h"
 #include "controller/model/history_core.h"
 #include "controller/model/recovery_core.h"
 #include "controller/model/successor_core.h"
@@ -67,11 +68,6 @@ static bool is_worse(const struct election_input *in, const struct election_repl
         return r->sick && !(l && l->sick);
 }
 
-static bool fails_to_copy(const struct election_replica *r, int32_t leader)
-{
-        return r->id != leader && (r->behind || election_is_cut_off(r, leader));
-}
-
 struct isr_count {
         int32_t replicas, with, without; /* the last two are ISR members, with and without those that drain */
 };
@@ -90,7 +86,7 @@ static struct isr_count count_isr(const struct election_input *in, int32_t leade
                         continue;
                 n.with += !r->draining || !r->mute;
                 /* A frozen, dead or lagging broker is about to leave the ISR. */
-                n.without += !r->draining && r->voice != VOICE_SILENT && !fails_to_copy(r, leader);
+                n.without += !r->draining && follower_state(r, leader) == FOLLOWER_COPYING;
         }
         return n;
 }
@@ -134,7 +130,8 @@ bool election_needs_draining(const struct election_input *in)
 /* An isolated broker may still reach this leader. It learns of a new one only if it hears the controller. */
 static bool keeps_copying(const struct election_replica *r, int32_t leader, bool new_leader)
 {
-        return r->only_isolated && !fails_to_copy(r, leader) && (!new_leader || r->voice == VOICE_HEARD);
+        return r->only_isolated && follower_progress(r, leader) == FOLLOWER_COPYING &&
+               (!new_leader || r->voice == VOICE_HEARD);
 }
 
 /* @r would hold up acks=all until @successor removes it. */

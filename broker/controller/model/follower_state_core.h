@@ -8,10 +8,11 @@
 
 /* In ascending order of the records with acks=0 or acks=1 that the replica is likely to have. */
 enum follower_state {
-        FOLLOWER_SILENT,  /* its broker is registered, but does not respond */
-        FOLLOWER_CUT_OFF, /* it cannot reach the leader */
-        FOLLOWER_LAGGING, /* the leader did not see it copying in the last roll call */
-        FOLLOWER_COPYING, /* as far as anybody knows */
+        FOLLOWER_SILENT,   /* its broker is registered, but does not respond */
+        FOLLOWER_CUT_OFF,  /* its link to the leader is broken */
+        FOLLOWER_LAGGING,  /* the leader did not see it copying in the last roll call */
+        FOLLOWER_DOUBTFUL, /* it cannot reach the leader, which may have died instead */
+        FOLLOWER_COPYING,  /* as far as anybody knows */
 };
 
 /* Whether @r cannot fetch from @leader although both were running. A dead or frozen leader is unreachable for
@@ -22,13 +23,21 @@ static inline bool follower_has_broken_link(const struct election_replica *r, in
                !(r->unconfirmed && health_peers_contain(r->unconfirmed, leader));
 }
 
-/* @leader is the partition's leader, alive or not. */
+/* What the brokers report of @r and @leader, whether or not the controller reaches @r. @leader is the
+ * partition's leader, alive or not, or a candidate. */
+static inline enum follower_state follower_progress(const struct election_replica *r, int32_t leader)
+{
+        if (r->id == leader)
+                return FOLLOWER_COPYING;
+        if (follower_has_broken_link(r, leader))
+                return FOLLOWER_CUT_OFF;
+        if (r->behind)
+                return FOLLOWER_LAGGING;
+        /* Even if the leader has died, the follower that noticed it first has the fewest records. */
+        return election_is_cut_off(r, leader) ? FOLLOWER_DOUBTFUL : FOLLOWER_COPYING;
+}
+
 static inline enum follower_state follower_state(const struct election_replica *r, int32_t leader)
 {
-        if (r->voice == VOICE_SILENT)
-                return FOLLOWER_SILENT;
-        /* Even if the leader has died instead, the follower that noticed it first has the fewest records. */
-        if (election_is_cut_off(r, leader))
-                return FOLLOWER_CUT_OFF;
-        return r->behind ? FOLLOWER_LAGGING : FOLLOWER_COPYING;
+        return r->voice == VOICE_SILENT ? FOLLOWER_SILENT : follower_progress(r, leader);
 }

@@ -57,11 +57,10 @@ static bool awaits_link(const struct move *m, const struct move_facts *f)
         return f->cut_off && !f->sick && !f->signalled && !is_worth_asking;
 }
 
-/* A frozen broker lacks no record of an idle partition, so the leader's report would not keep it out. A
- * leader that must go has had the voices of all brokers tested already. */
-static bool awaits_response(const struct move_facts *f)
+/* A frozen broker lacks no record of an idle partition, so the leader's report would not keep it out. */
+static bool awaits_response(const struct move *m, const struct move_facts *f)
 {
-        return f->unheard && !f->sick && !f->signalled;
+        return f->unheard && !move_is_announced(m);
 }
 
 static enum move_action hold(struct move *m, const struct move_facts *f)
@@ -87,6 +86,9 @@ static bool must_force(const struct move *m, const struct move_facts *f)
          * whose control requests stall keeps serving clients, and would not learn of its replacement. */
         if (m->missing == MOVE_UNKNOWN)
                 return false;
+        /* The successor may lag because it has frozen, and the old leader at least still serves. */
+        if (f->unheard)
+                return false;
         /* A successor that lacks nothing never leaves the ISR, so nothing else would end this wait. */
         if (f->overruled && f->cut_off && m->missing == 0)
                 return true;
@@ -96,6 +98,9 @@ static bool must_force(const struct move *m, const struct move_facts *f)
         /* The records that the successor lacks may be the damaged ones, which it can never fetch. */
         if (f->sick && f->now_ms - m->since_ms >= PATIENCE_MS)
                 return true;
+        /* No stop follows such a deadline, so nothing justifies a loss. */
+        if (f->may_decline)
+                return false;
         /* Even a late drain gives a healthy successor its chance, which takes milliseconds. */
         return f->deadline_ms > 0 && f->now_ms >= f->deadline_ms - DEADLINE_MARGIN_MS &&
                f->now_ms - m->since_ms >= SLOW_MS;
@@ -108,9 +113,10 @@ enum move_action move_decide(struct move *m, const struct move_facts *f)
                 !move_is_announced(m) || m->successor != f->successor || m->leader_epoch != f->leader_epoch;
         bool poll = announce || (m->state == MOVE_LAGGING && f->now_ms >= m->due_ms);
 
-        if (awaits_verification(m, f) || awaits_link(m, f) || awaits_response(f))
+        if (awaits_verification(m, f) || awaits_link(m, f) || awaits_response(m, f))
                 return hold(m, f);
-        /* Such a leader never reports, so no wait would protect its last records or count them. */
+        /* A leader without support for transfers never reports, so no wait would protect its last records or
+         * count them. */
         if (!f->supported) {
                 *m = (struct move){.missing = MOVE_UNKNOWN};
                 return MOVE_FORCE;

@@ -7,8 +7,8 @@
  *                      '----------> MOVE_READY          any --> MOVE_NONE: written, or no longer wanted
  *
  * If the successor is unverified since a crash, the move first spends a bounded time in MOVE_HELD.
- * It also waits there while the successor cannot reach the leader, or has not just responded, unless the
- * leader must go anyway.
+ * It also waits there until the successor has just responded to the controller, and while the successor
+ * cannot reach a leader that need not go.
  *
  * Time alone never replaces a leader. A deadline shortens only the wait for the successor, after the leader
  * has reported. A leader that stays silent keeps the partition until it loses its session or steps down.
@@ -39,12 +39,14 @@ struct move_facts {
         int32_t successor, leader_epoch;
         bool supported;      /* false: the leader is Apache Kafka or an older release */
         int64_t deadline_ms; /* of the drain that wants the move; 0: none */
-        bool signalled;      /* the leader has received SIGTERM */
-        bool overruled;      /* an operator has forced that drain */
-        bool sick;           /* the leader is replaced because its log is damaged or its disk is full */
-        bool unverified;     /* the successor is, since a crash, and the leader is not */
-        bool cut_off;        /* the successor reports that it cannot reach the leader */
-        bool unheard;        /* the successor has not responded to the controller just now */
+        bool may_decline; /* at that deadline, its caller withdraws the drain instead of stopping the leader
+                           */
+        bool signalled;   /* the leader has received SIGTERM */
+        bool overruled;   /* an operator has forced that drain */
+        bool sick;        /* the leader is replaced because its log is damaged or its disk is full */
+        bool unverified;  /* the successor is, since a crash, and the leader is not */
+        bool cut_off;     /* the successor reports that it cannot reach the leader */
+        bool unheard;     /* the successor has not responded to the controller just now */
         int64_t now_ms;
 };
 

@@ -1,6 +1,7 @@
 /* The drain slot; see the header. Pure. */
 #include "controller/model/slot_core.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -274,7 +275,8 @@ bool slot_may_share(const struct znode_slot *s, const struct slot_ask *a, const 
 
 static bool must_yield(const struct znode_slot *s, const struct slot_ask *a, const struct slot_now *now)
 {
-        int64_t left_ms = a->deadline_ms > 0 ? MAX(a->deadline_ms - now->wall_ms, INT64_C(1)) : 0;
+        int64_t left_ms =
+                a->deadline_ms > 0 && !a->may_decline ? MAX(a->deadline_ms - now->wall_ms, INT64_C(1)) : 0;
         int32_t ahead = 0;
 
         if (a->skips_queue || a->sharing.leaving)
@@ -359,6 +361,7 @@ static enum slot_verdict grant(struct znode_slot *s, const struct slot_ask *a, c
                                   .concurrent = concurrent,
                                   .since_ms = now->wall_ms,
                                   .deadline_ms = a->deadline_ms,
+                                  .may_decline = a->may_decline,
                                   .lease_ms = a->lease_ms,
                                   .leaders = a->leaders,
                                   .asked_ms = asked_ms,
@@ -637,6 +640,19 @@ bool slot_release_empty(struct znode_slot *s, int32_t broker, const struct slot_
         remove_holder(s, (size_t)(h - s->holders));
         znode_slot_remove_due(s, broker);
         return true;
+}
+
+void slot_requeue(struct znode_slot *s, int32_t broker, const struct slot_now *now)
+{
+        const struct slot_holder *h = slot_holder_of(s, broker);
+
+        assert(h && h->state == SLOT_DRAINING);
+        note_waiter(
+                s,
+                &(struct slot_ask){
+                        .broker = broker, .epoch = h->epoch, .drain_id = h->drain_id, .intent = h->intent},
+                now);
+        remove_holder(s, (size_t)(h - s->holders));
 }
 
 bool slot_needs_missing(const struct znode_slot *s)

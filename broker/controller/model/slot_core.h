@@ -62,6 +62,7 @@ struct slot_ask {
         int64_t named_epoch;                          /* the one that the request names, -1: none */
         const char *drain_id, *reason, *requested_by; /* the id is not empty */
         int64_t deadline_ms;
+        bool may_decline;
         int64_t lease_ms; /* while it drains; 0, or longer than everybody's: everybody's */
         int32_t leaders;
         enum stop_intent intent;
@@ -114,6 +115,9 @@ bool slot_follow_return(struct slot_holder *h, const struct slot_peer *p, const 
 /* @broker hosts no replicas. If it is down it releases the slot, because no partition waits for its return.
  * During a cluster shutdown it does not: releasing the last holder would end that mode. True: @s changed. */
 bool slot_release_empty(struct znode_slot *s, int32_t broker, const struct slot_now *now);
+/* Turns the draining holder @broker into a waiter. Its drain ID stays valid, so that its caller keeps
+ * waiting. */
+void slot_requeue(struct znode_slot *s, int32_t broker, const struct slot_now *now);
 /* Does slot_settle() look at what peers are missing? */
 bool slot_needs_missing(const struct znode_slot *s);
 /* The drain of @broker is undone: its id is over, and if it had begun it holds the slot until it is in every

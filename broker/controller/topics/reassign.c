@@ -141,7 +141,7 @@ static bool target_in_sync(const struct ctx_partition *p)
 }
 
 /* Whether the replicas that stay can do without those that are to be deleted. */
-static bool removal_is_safe(const struct ctx_partition *p)
+static bool removal_is_safe(struct controller *c, const struct ctx_partition *p)
 {
         int32_t n_target = 0, n_reliable = 0;
         bool deletes_complete_copy = false;
@@ -156,7 +156,8 @@ static bool removal_is_safe(const struct ctx_partition *p)
                         deletes_complete_copy |= (in_isr || s->eligible) && !s->damaged;
                 } else {
                         n_target++;
-                        n_reliable += in_isr && stays;
+                        /* A frozen broker stays in the ISR of an idle partition until its session expires. */
+                        n_reliable += in_isr && stays && (p->finishing || voice_confirm(c, s->broker));
                 }
         }
         /* A target that is smaller than min.insync.replicas is the operator's explicit choice. */
@@ -168,8 +169,7 @@ static bool removal_is_safe(const struct ctx_partition *p)
 static const struct ctx_slot *cut_off_from(const struct ctx_partition *p, int32_t broker)
 {
         for (const struct ctx_slot *s = p->slots; s < p->slots + p->n_slots; s++)
-                if (!s->removing && ctx_in_isr(p, s->broker_id) &&
-                    health_peers_contain(&s->broker->unreachable, broker))
+                if (!s->removing && ctx_in_isr(p, s->broker_id) && broker_has_broken_link(s->broker, broker))
                         return s;
         return NULL;
 }
@@ -203,9 +203,10 @@ static bool ready(struct controller *c, struct ctx_partition *p)
 {
         struct ctx_assigned now[ASSIGNMENT_MAX];
 
-        return p->has_state && ctx_partition_online(&c->ctx, p) && target_can_lead(p) && removal_is_safe(p) &&
+        return p->has_state && ctx_partition_online(&c->ctx, p) && target_can_lead(p) &&
                (assignment_is_cancellation(now, assignment_of(p, now)) ||
-                (target_in_sync(p) && !awaits_link(c, p)));
+                (target_in_sync(p) && !awaits_link(c, p))) &&
+               removal_is_safe(c, p);
 }
 
 /* Has what is removed neither leadership nor ISR membership any more? */

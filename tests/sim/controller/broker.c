@@ -167,7 +167,7 @@ void broker_start(struct broker *b)
         current_process = &b->process;
         trace("starts");
         b->runs = true;
-        b->is_stopping = b->has_stepped_down = false;
+        b->is_stopping = b->has_stepped_down = b->cluster_stops = false;
         b->life++;
         b->epoch = -1;
         b->first_epoch = b->controller_epoch = 0;

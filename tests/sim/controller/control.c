@@ -199,6 +199,16 @@ static void report_followers(struct broker *b, int64_t roll_call, struct arena *
         follower_tally_done(&t);
 }
 
+static int64_t count_uncopied(const struct broker *b)
+{
+        int64_t n = 0;
+
+        for_each_partition (p)
+                if (b->replicas[p].m.role == ROLE_LEADER)
+                        n += MAX(b->replicas[p].m.transfer.unprotected_end - b->replicas[p].hw, INT64_C(0));
+        return n;
+}
+
 static void serve_update_metadata(struct broker *b, const struct update_metadata_request *req,
                                   struct arena *a, struct update_metadata_response *res)
 {
@@ -208,6 +218,9 @@ static void serve_update_metadata(struct broker *b, const struct update_metadata
         memset(b->draining, 0, sizeof(b->draining));
         for (int32_t i = 0; i < req->live_brokers.n; i++)
                 b->draining[req->live_brokers.items[i].id] = req->live_brokers.items[i].draining;
+        b->cluster_stops = req->cluster_stops;
+        if (b->cluster_stops)
+                res->uncopied_records = count_uncopied(b);
         if (req->roll_call > 0)
                 report_followers(b, req->roll_call, a, &res->followers);
 }

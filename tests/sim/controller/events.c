@@ -145,7 +145,7 @@ void *scratch(size_t size)
         void *p = arena_alloc(&memory, 1, size);
 
         assert(p);
-        return memset(p, 0, size);
+        return p;
 }
 
 static void begin_line(void)

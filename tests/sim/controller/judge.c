@@ -12,16 +12,19 @@
 #define LINK_NOTICED_MS 13000 /* the health reports have named a broken link by then */
 #define LAG_NOTICED_MS  3000
 #define AFTERMATH_MS    65000 /* a failure can still move leaders this long after it has ended */
+#define RECOVERY_MS     20000 /* a session has expired, and a small log has been copied */
 #define HEALTHY_STOP_MS 2000
 #define BUSY_STOP_MS    15000
 
 struct write {
         int32_t partition;
+        int64_t at_ms;
         bool is_acks_all, is_acknowledged;
         /* The last change of leader that left it behind. */
         struct left_behind {
                 int32_t from, to, better; /* `better` had it and could have led; or 0 */
                 int64_t at_ms;
+                bool had_leader; /* `from` was still serving the partition */
         } left;
 };
 
@@ -29,7 +32,7 @@ static struct write writes[WRITES_MAX];
 static int32_t n_writes;
 static struct placement placements[PARTITIONS_MAX];
 static int32_t last_leaders[PARTITIONS_MAX];
-static int64_t committed_ms[PARTITIONS_MAX], false_cause_since_ms;
+static int64_t committed_ms[PARTITIONS_MAX], rejected_since_ms[PARTITIONS_MAX], false_cause_since_ms;
 static char violation[256];
 
 void judge_reset(void)
@@ -40,6 +43,7 @@ void judge_reset(void)
         memset(placements, 0, sizeof(placements));
         memset(last_leaders, 0, sizeof(last_leaders));
         memset(committed_ms, 0, sizeof(committed_ms));
+        memset(rejected_since_ms, 0, sizeof(rejected_since_ms));
 }
 
 const char *judge_violation(void)
@@ -113,11 +117,12 @@ static bool has_bad_link(int32_t broker)
         return false;
 }
 
-static const struct operation *stop_of(int32_t broker, int64_t at_ms)
+/* The stop of @broker that was under way at some time from @from_ms to @at_ms, or NULL. */
+static const struct operation *stop_of(int32_t broker, int64_t from_ms, int64_t at_ms)
 {
         for_each_operation (o)
                 if (o->kind <= OPERATION_DRAIN && o->subject->id == broker && o->began_ms <= at_ms &&
-                    at_ms <= o->ended_ms)
+                    from_ms <= o->ended_ms)
                         return o;
         return NULL;
 }
@@ -126,7 +131,7 @@ static const struct operation *stop_of(int32_t broker, int64_t at_ms)
 static bool is_sound(int32_t partition, int32_t broker)
 {
         for_each_operation (o)
-                if (o->kind <= OPERATION_DRAIN && o->subject->id == broker && o->began_ms <= time_ms)
+                if (o->kind <= OPERATION_DECLARE && o->subject->id == broker && o->began_ms <= time_ms)
                         return false;
         return ids_contain(placements[partition].isr, placements[partition].n_isr, broker) &&
                ids_contain(world.partitions[partition].replicas, world.partitions[partition].n_replicas,
@@ -145,10 +150,15 @@ static bool is_demoted(int32_t broker)
 int32_t judge_on_append(int32_t broker, int32_t partition, bool is_acks_all)
 {
         assert(n_writes < WRITES_MAX);
-        writes[n_writes] = (struct write){.partition = partition, .is_acks_all = is_acks_all};
+        writes[n_writes] =
+                (struct write){.partition = partition, .at_ms = time_ms, .is_acks_all = is_acks_all};
+        if (is_acks_all)
+                rejected_since_ms[partition] = 0;
         if (broker != placements[partition].leader)
-                writes[n_writes].left = (struct left_behind){
-                        .from = broker, .to = placements[partition].leader, .at_ms = time_ms};
+                writes[n_writes].left = (struct left_behind){.from = broker,
+                                                             .to = placements[partition].leader,
+                                                             .at_ms = time_ms,
+                                                             .had_leader = true};
         return n_writes++;
 }
 
@@ -164,8 +174,8 @@ void judge_on_ack(int32_t number)
 /* Whether only what the verdict knew of can have harmed @partition while its broker is down. */
 static bool answers_for_outage(const struct operation *o, int32_t partition)
 {
-        if (!o->is_protected || o->exited_ms > time_ms || o->restarted_ms <= time_ms ||
-            has_failed_lately(o->subject->id, o->verdict_ms) ||
+        if (!o->is_protected || o->kind == OPERATION_SHUTDOWN || o->exited_ms > time_ms ||
+            o->restarted_ms <= time_ms || has_failed_lately(o->subject->id, o->verdict_ms) ||
             !ids_contain(world.partitions[partition].replicas, world.partitions[partition].n_replicas,
                          o->subject->id))
                 return false;
@@ -195,8 +205,34 @@ static void note_outage(int32_t partition)
                 judge_fail("needless-outage", "partition %d is unwritable without a fault", (int)partition);
 }
 
-void judge_on_too_few_replicas(int32_t partition)
+/* Whether @broker has had the time and the means to join an ISR. A drain does not prevent that. */
+static bool could_be_in_sync(int32_t broker)
 {
+        for_each_fault (f) {
+                bool is_hit = f->broker == broker || f->kind >= FAULT_ISOLATE;
+
+                if ((is_hit && overlaps(f, time_ms - RECOVERY_MS, time_ms)) || f->kind == FAULT_LAG)
+                        return false;
+        }
+        for_each_operation (o)
+                if (o->subject->id == broker && o->signalled_ms != 0 &&
+                    o->restarted_ms > time_ms - RECOVERY_MS)
+                        return false;
+        return world.brokers[broker].runs && !world.is_saturated;
+}
+
+void judge_on_too_few_replicas(int32_t leader, int32_t partition)
+{
+        int32_t n_fit = 0;
+
+        rejected_since_ms[partition] = rejected_since_ms[partition] ?: time_ms;
+        for (int32_t i = 0; i < world.partitions[partition].n_replicas; i++)
+                n_fit += could_be_in_sync(world.partitions[partition].replicas[i]);
+        if (time_ms - rejected_since_ms[partition] > RECOVERY_MS && could_be_in_sync(leader) &&
+            n_fit >= world.min_isr)
+                judge_fail("idle-spare",
+                           "partition %d rejects acks=all although %d of its replicas are sound",
+                           (int)partition, (int)n_fit);
         note_outage(partition);
 }
 
@@ -212,7 +248,7 @@ static bool has_record(int32_t broker, int32_t partition, int32_t offset, int32_
 /* Whether the controller has had the means to know that @follower was not copying from @leader. */
 static bool is_known_to_lag(int32_t follower, int32_t leader)
 {
-        bool is_planned = stop_of(leader, time_ms) && !has_failed_lately(leader, time_ms);
+        bool is_planned = stop_of(leader, time_ms, time_ms) && !has_failed_lately(leader, time_ms);
 
         for_each_fault (f) {
                 int64_t age_ms = fault_is_active(f) ? time_ms - f->began_ms : 0;
@@ -227,6 +263,14 @@ static bool is_known_to_lag(int32_t follower, int32_t leader)
         return false;
 }
 
+/* The controller knows which followers keep up, but not how far behind each of the others is. */
+static bool keeps_up(int32_t follower, int32_t partition, const struct replica *leader)
+{
+        int32_t end = world.brokers[follower].replicas[partition].end;
+
+        return end >= leader->end || time_ms - writes[leader->log[end].number].at_ms < LAG_NOTICED_MS;
+}
+
 static void note_left_records(int32_t partition, int32_t from, int32_t to)
 {
         const struct replica *r = &world.brokers[from].replicas[partition];
@@ -238,9 +282,11 @@ static void note_left_records(int32_t partition, int32_t from, int32_t to)
                 w->left.from = from;
                 w->left.to = to;
                 w->left.at_ms = time_ms;
+                w->left.had_leader = r->m.role == ROLE_LEADER;
                 w->left.better = 0;
                 for_each_broker (b)
                         if (b->id != from && is_sound(partition, b->id) && is_known_to_lag(to, from) &&
+                            keeps_up(b->id, partition, r) &&
                             has_record(b->id, partition, offset, r->log[offset].number))
                                 w->left.better = b->id;
         }
@@ -261,7 +307,8 @@ void judge_on_placement(int32_t partition, const struct placement *to)
 
         if (to->leader > 0 && last_leaders[partition] > 0 && to->leader != last_leaders[partition])
                 note_left_records(partition, last_leaders[partition], to->leader);
-        if (from > 0 && to->leader > 0 && to->leader != from && world.brokers[from].runs &&
+        if (from > 0 && to->leader > 0 && to->leader != from &&
+            world.brokers[from].replicas[partition].m.role == ROLE_LEADER &&
             !has_failed_lately(from, time_ms) && has_long_been_absent(to->leader))
                 judge_fail("needless-stall",
                            "partition %d has moved from broker %d, which served it, to broker %d, which does "
@@ -302,14 +349,26 @@ void judge_on_drain_status(const struct operation *o, const struct drain_status 
                            (int)s->broker_id);
 }
 
+/* A broker without replicas releases the drain slot as soon as it is down. */
+static bool has_replicas(int32_t broker)
+{
+        for_each_partition (p)
+                if (ids_contain(world.partitions[p].replicas, world.partitions[p].n_replicas, broker))
+                        return true;
+        return false;
+}
+
 void judge_on_verdict(const struct operation *o)
 {
         int64_t limit_ms = world.is_saturated ? BUSY_STOP_MS : HEALTHY_STOP_MS;
+        bool has_hurt_brokers = false;
 
+        for_each_fault (f)
+                has_hurt_brokers |= f->kind < FAULT_FAILOVER && f->began_ms <= time_ms;
         for_each_operation (other)
-                if (world.n_faults == 0 && other->subject != o->subject && o->kind == OPERATION_STOP &&
-                    other->kind == OPERATION_STOP && other->verdict_ms <= time_ms &&
-                    other->restarted_ms > time_ms)
+                if (!has_hurt_brokers && has_replicas(other->subject->id) && other->subject != o->subject &&
+                    o->kind == OPERATION_STOP && other->kind == OPERATION_STOP &&
+                    other->verdict_ms <= time_ms && other->restarted_ms > time_ms)
                         judge_fail("two-stops", "broker %d stops while broker %d is away",
                                    (int)o->subject->id, (int)other->subject->id);
         if (world.n_faults > 0 || world.n_operations > 1)
@@ -363,7 +422,9 @@ bool judge_is_whole(void)
 
 static void judge_loss(const struct write *w)
 {
-        const struct operation *stop = stop_of(w->left.from, w->left.at_ms);
+        /* After a stop that has left a partition offline, its election can follow the restart. */
+        const struct operation *stop =
+                stop_of(w->left.from, w->left.had_leader ? w->left.at_ms : w->at_ms, w->left.at_ms);
         bool has_excuse = has_failed_lately(w->left.from, w->left.at_ms);
 
         if (w->is_acks_all)
@@ -374,6 +435,10 @@ static void judge_loss(const struct write *w)
                            "broker %d has replaced broker %d in partition %d without a record that broker %d "
                            "had",
                            (int)w->left.to, (int)w->left.from, (int)w->partition, (int)w->left.better);
+        else if (!has_excuse && stop && (stop->kind == OPERATION_STOP || stop->kind == OPERATION_DRAIN))
+                judge_fail("forced-loss",
+                           "the %s of broker %d, which could have waited, has lost a record of partition %d",
+                           operation_names[stop->kind], (int)w->left.from, (int)w->partition);
         else if (!has_excuse && (!stop || stop->is_protected))
                 judge_fail(stop ? "protected-loss" : "unexplained-loss",
                            "broker %d has replaced broker %d in partition %d without a record",

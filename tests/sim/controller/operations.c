@@ -263,6 +263,8 @@ void operation_begin(struct operation *o)
         o->began_ms = time_ms;
         if (o->kind <= OPERATION_DRAIN)
                 stop_begin(o);
+        else if (o->kind == OPERATION_DECLARE)
+                declaration_begin(o);
         else if (o->kind == OPERATION_DEMOTE)
                 operator_ask(&(struct request_to_controller){.ask = ask_demote,
                                                              .on_result = on_demote_result,

@@ -12,6 +12,7 @@ struct request_to_controller {
         struct operation *operation;
         void (*done)(void);
         int64_t timeout_ms; /* 0: that of a command */
+        int64_t epoch;      /* of the broker that has sent it */
         int16_t error;
         union {
                 struct {

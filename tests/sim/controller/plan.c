@@ -26,6 +26,8 @@ const char *const operation_names[N_OPERATION_KINDS] = {
         [OPERATION_STOP] = "stop",
         [OPERATION_TIMED_STOP] = "stop with a deadline",
         [OPERATION_FORCED_STOP] = "forced stop",
+        [OPERATION_SHUTDOWN] = "stop in a cluster shutdown",
+        [OPERATION_DECLARE] = "declaration of a cluster shutdown",
         [OPERATION_SIGTERM] = "SIGTERM",
         [OPERATION_DRAIN] = "drain",
         [OPERATION_DEMOTE] = "demotion",
@@ -67,10 +69,12 @@ static void draw_operation(struct operation *o, enum operation_kind kind, int32_
 
 static void draw_fault(struct fault *f)
 {
+        int32_t subject = world.operations[0].subject->id;
+
         *f = (struct fault){
                 .kind = (enum fault_kind)draw(N_FAULT_KINDS), .began_ms = NEVER, .ended_ms = NEVER};
         f->broker = draw_broker_besides(0);
-        f->other = draw_broker_besides(f->broker);
+        f->other = f->broker != subject && draw(2) ? subject : draw_broker_besides(f->broker);
         f->follows_restart = world.operations[0].kind <= OPERATION_SIGTERM && draw(5) == 0;
         if (f->follows_restart)
                 f->delay_ms = draw(4500);
@@ -81,11 +85,21 @@ static void draw_fault(struct fault *f)
         f->duration_ms = f->kind >= FAULT_FAILOVER ? 1000 : PICK(3000, 8000, 25000, 70000, 70000);
 }
 
+static void add_operation(enum operation_kind kind, int32_t subject)
+{
+        struct operation *o = &world.operations[world.n_operations++];
+
+        draw_operation(o, kind, subject);
+        o->delay_ms = draw((int32_t)PICK(5, 200, 8000));
+}
+
 void plan_draw(void)
 {
         enum operation_kind kind = (enum operation_kind)draw(N_OPERATION_KINDS);
         int32_t factor;
 
+        /* Only the other brokers of a shutdown may keep running. */
+        kind = kind == OPERATION_DECLARE ? OPERATION_STOP : kind;
         world.n_brokers = kind == OPERATION_REASSIGN || draw(5) == 0 ? 4 : 3;
         world.n_partitions = 1 + draw(PARTITIONS_MAX);
         world.min_isr = draw(3) == 0 ? 1 : 2;
@@ -98,12 +112,12 @@ void plan_draw(void)
         draw_operation(&world.operations[0], kind,
                        draw(2) ? world.partitions[0].replicas[0] : draw_broker_besides(0));
         world.n_operations = 1;
-        if (draw(5) == 0) {
-                draw_operation(&world.operations[world.n_operations++],
-                               draw(2) ? OPERATION_STOP : OPERATION_SIGTERM,
-                               draw_broker_besides(world.operations[0].subject->id));
-                world.operations[1].delay_ms = draw((int32_t)PICK(5, 200, 8000));
-        }
+        for_each_broker (b)
+                if (kind == OPERATION_SHUTDOWN && b != world.operations[0].subject)
+                        add_operation(draw(3) ? OPERATION_SHUTDOWN : OPERATION_DECLARE, b->id);
+        if (kind != OPERATION_SHUTDOWN && draw(kind == OPERATION_STOP ? 2 : 5) == 0)
+                add_operation(draw(3) ? OPERATION_STOP : OPERATION_SIGTERM,
+                              draw_broker_besides(world.operations[0].subject->id));
         world.demoted = draw(4) == 0 ? draw_broker_besides(world.operations[0].subject->id) : 0;
         world.n_faults = (int32_t)PICK(0, 1, 1, 1, 1, 2, 2, 2, 3);
         for (int32_t i = 0; i < world.n_faults; i++)

@@ -158,9 +158,10 @@ static void acknowledge(struct broker *b, struct replica *r)
         for (int32_t offset = r->m.unanswered; offset < r->end && serves(b, r); offset++) {
                 bool is_committed =
                         offset < r->hw && leader_maximal_isr_size(l) >= leader_effective_min_isr(l);
+                bool is_copied =
+                        b->cluster_stops ? offset < r->hw : transfer_may_ack(&r->m.transfer, l, offset + 1);
 
-                if (r->log[offset].is_acks_all ? is_committed
-                                               : transfer_may_ack(&r->m.transfer, l, offset + 1))
+                if (r->log[offset].is_acks_all ? is_committed : is_copied)
                         judge_on_ack(r->log[offset].number);
         }
         r->m.unanswered = MAX(r->m.unanswered, (int32_t)r->hw);
@@ -201,7 +202,7 @@ static bool accepts(struct broker *b, int32_t partition, bool is_acks_all)
                 return transfer_state(&r->m.transfer, time_ms) != TRANSFER_SEALED;
         if (leader_isr_size(&r->m.leader) >= leader_effective_min_isr(&r->m.leader))
                 return true;
-        judge_on_too_few_replicas(partition);
+        judge_on_too_few_replicas(b->id, partition);
         return false;
 }
 

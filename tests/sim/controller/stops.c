@@ -77,8 +77,8 @@ static void on_shutdown(const struct controller_shutdown_result *res, void *user
         q->error = res->error;
         q->stop.leaders = (int32_t)res->n;
         q->stop.is_ahead = res->holder;
-        q->stop.is_protected =
-                res->gap == GAP_NONE && res->isr_needed == 0 && res->forced.n == 0 && !res->holder;
+        q->stop.is_protected = res->gap == GAP_NONE && res->isr_needed == 0 && res->forced.n == 0 &&
+                               res->forced.records_at_risk == 0 && !res->holder;
         call_respond(&q->call);
 }
 
@@ -89,7 +89,7 @@ static void ask_shutdown(struct controller *c, struct request_to_controller *q)
         controller_controlled_shutdown(
                 c,
                 &(struct controller_shutdown){.broker_id = o->subject->id,
-                                              .broker_epoch = o->subject->epoch,
+                                              .broker_epoch = q->epoch,
                                               .wait_ms = 1000,
                                               .follows = true,
                                               .restarting = true,
@@ -111,6 +111,7 @@ static void on_attempt(struct event *e)
         operator_ask(&(struct request_to_controller){.ask = ask_shutdown,
                                                      .on_result = on_shutdown_result,
                                                      .operation = o,
+                                                     .epoch = o->subject->epoch,
                                                      .timeout_ms = 30000},
                      o->subject->id, 0);
 }
@@ -147,9 +148,10 @@ static void on_status(int16_t error, const struct drain_status *s, void *userdat
         q->error = error;
         if (s && error == KAFKA_NONE) {
                 q->stop.state = s->stale ? DRAIN_NONE : s->state;
-                q->stop.may_go = s->ruling.decision == RULING_GO && s->leaders_remaining == 0 &&
-                                 (s->state == DRAIN_DRAINED ||
-                                  (s->state == DRAIN_INCOMPLETE && q->operation->is_forced));
+                q->stop.may_go = s->state == DRAIN_CLUSTER_STOP ||
+                                 (s->ruling.decision == RULING_GO && s->leaders_remaining == 0 &&
+                                  (s->state == DRAIN_DRAINED ||
+                                   (s->state == DRAIN_INCOMPLETE && q->operation->is_forced)));
                 q->stop.is_protected =
                         s->ruling.gap == GAP_NONE && s->forced.n == 0 && s->state == DRAIN_DRAINED;
                 judge_on_drain_status(q->operation, s);
@@ -161,19 +163,22 @@ static void ask_start(struct controller *c, struct request_to_controller *q)
 {
         const struct operation *o = q->operation;
         int64_t deadline_ms = clock_real_ms() - time_ms + o->began_ms + DEADLINE_MS;
+        bool has_deadline = o->kind == OPERATION_TIMED_STOP || o->kind == OPERATION_DRAIN;
 
-        controller_drain_start(
-                c,
-                &(struct drain_request){.broker_id = o->subject->id,
-                                        .broker_epoch = -1,
-                                        .drain_id = o->drain_id,
-                                        .reason = "a schedule",
-                                        .intent = STOP_INTENT_RESTART,
-                                        .deadline_ms = o->kind == OPERATION_TIMED_STOP ? deadline_ms : 0,
-                                        .force = o->is_forced,
-                                        .overrule = o->is_forced,
-                                        .replace = o->is_forced},
-                on_status, q);
+        controller_drain_start(c,
+                               &(struct drain_request){.broker_id = o->subject->id,
+                                                       .broker_epoch = -1,
+                                                       .drain_id = o->drain_id,
+                                                       .reason = "a schedule",
+                                                       .intent = STOP_INTENT_RESTART,
+                                                       .deadline_ms = has_deadline ? deadline_ms : 0,
+                                                       .may_decline = o->kind == OPERATION_DRAIN,
+                                                       .cluster_stop = o->kind == OPERATION_SHUTDOWN ||
+                                                                       o->kind == OPERATION_DECLARE,
+                                                       .force = o->is_forced,
+                                                       .overrule = o->is_forced,
+                                                       .replace = o->is_forced},
+                               on_status, q);
 }
 
 static void ask_status(struct controller *c, struct request_to_controller *q)
@@ -197,7 +202,9 @@ static void on_undo_result(struct request_to_controller *q)
 
 static void release(struct operation *o, bool is_protected)
 {
-        give_verdict(o, is_protected);
+        /* In a shutdown, the controlled shutdown reports the records at risk. */
+        if (o->kind != OPERATION_SHUTDOWN)
+                give_verdict(o, is_protected);
         if (o->kind == OPERATION_DRAIN)
                 operator_ask(&(struct request_to_controller){.ask = ask_undo,
                                                              .on_result = on_undo_result,
@@ -249,4 +256,38 @@ void stop_begin(struct operation *o)
                                                              .operation = o,
                                                              .timeout_ms = 5000},
                              o->subject->id, 0);
+}
+
+/* --- a cluster shutdown that is abandoned halfway --- */
+
+static void on_declaration_result(struct request_to_controller *q)
+{
+        const struct operation *first = world.operations;
+        struct operation *o = q->operation;
+        bool has_joined = q->error == KAFKA_NONE && q->stop.state == DRAIN_CLUSTER_STOP;
+
+        o->verdict_ms = has_joined ? MIN(o->verdict_ms, time_ms) : o->verdict_ms;
+        if (o->verdict_ms != NEVER && q->error == KAFKA_NONE && q->stop.state == DRAIN_NONE) {
+                operation_end(o);
+                return;
+        }
+        /* The start of a broker ends only a shutdown that was declared before it. The operator ends any
+         * other. */
+        if (first->ended_ms != NEVER && (first->exited_ms == NEVER || o->verdict_ms >= first->exited_ms)) {
+                q->ask = ask_undo;
+                q->on_result = on_undo_result;
+        } else if (o->verdict_ms != NEVER) {
+                q->ask = ask_status;
+        }
+        operator_ask(q, 0, RETRY_MS);
+}
+
+void declaration_begin(struct operation *o)
+{
+        renew_drain_id(o);
+        operator_ask(&(struct request_to_controller){.ask = ask_start,
+                                                     .on_result = on_declaration_result,
+                                                     .operation = o,
+                                                     .timeout_ms = 5000},
+                     0, 0);
 }

@@ -14,7 +14,7 @@
 #include "../search.h"
 #include "world.h"
 
-#define PRINTED_PER_RULE 5
+#define PRINTED_PER_RULE 20
 
 static char hint[128];
 
@@ -31,7 +31,7 @@ static int count(const char *violation)
         static struct {
                 char rule[32];
                 int n;
-        } rules[16];
+        } rules[32];
         int length = (int)strcspn(violation, ":");
         size_t i = 0;
 

@@ -4,7 +4,7 @@
  * controller's requests, and the cores of leaders, followers, transfers, write windows and roll calls.
  * Fake: ZooKeeper, the network, the logs, the settings, the code of broker/replica and broker/server that
  * connects those cores, and the stop hook.
- * Not simulated: disks and damage, cluster shutdowns, older releases, and leaders that serve without a lease.
+ * Not simulated: disks and damage, older releases, and leaders that serve without a lease.
  *
  * plan.c draws a schedule from a seed, faults.c and operations.c stage it, and judge.c judges it. */
 #pragma once
@@ -79,7 +79,7 @@ struct broker {
         uint32_t life;                             /* counts its processes */
         int64_t epoch, first_epoch, crashed_epoch; /* `epoch` is -1 while it is not registered */
         int32_t controller_epoch;
-        bool draining[BROKERS_MAX + 1]; /* by the controller's last UpdateMetadata */
+        bool draining[BROKERS_MAX + 1], cluster_stops; /* by the controller's last UpdateMetadata */
         struct loop *loop, *health_loop;
         struct zk *zk;
         struct controller *controller;
@@ -119,8 +119,10 @@ enum operation_kind {
         OPERATION_STOP,        /* a hook that blocks, SIGTERM, and a start */
         OPERATION_TIMED_STOP,  /* the hook has a deadline */
         OPERATION_FORCED_STOP, /* an operator forces it while it waits */
+        OPERATION_SHUTDOWN,    /* each broker has one of these, or OPERATION_DECLARE */
         OPERATION_SIGTERM,
-        OPERATION_DRAIN, /* and its undo */
+        OPERATION_DRAIN,   /* and its undo; the caller declines at its deadline, but is killed before that */
+        OPERATION_DECLARE, /* the broker joins a cluster shutdown, but is never stopped */
         OPERATION_DEMOTE,
         OPERATION_ELECT,
         OPERATION_REBALANCE,
@@ -153,7 +155,7 @@ struct world {
         bool is_saturated; /* producers with acks=all fill the links of partition 0 */
         int64_t zk_latency_ms;
         struct fault faults[FAULTS_MAX];
-        struct operation operations[2];
+        struct operation operations[BROKERS_MAX];
         int32_t n_faults, n_operations;
         int64_t repaired_ms;
         struct uuid topic_id;
@@ -191,6 +193,7 @@ struct broker *active_controller(void);
 
 /* stops.c */
 void stop_begin(struct operation *o);
+void declaration_begin(struct operation *o);
 
 /* network.c: a request, which waits for a broken link or an absent broker until its timeout. */
 struct call {
@@ -254,7 +257,7 @@ const struct placement *judge_placement(int32_t partition);
 /* Returns its number. */
 int32_t judge_on_append(int32_t broker, int32_t partition, bool is_acks_all);
 void judge_on_ack(int32_t number);
-void judge_on_too_few_replicas(int32_t partition);
+void judge_on_too_few_replicas(int32_t leader, int32_t partition);
 void judge_on_placement(int32_t partition, const struct placement *to);
 void judge_on_drain_status(const struct operation *o, const struct drain_status *s);
 void judge_on_verdict(const struct operation *o);

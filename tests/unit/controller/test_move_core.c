@@ -32,7 +32,7 @@ static struct move reported(bool ready, int64_t missing)
         return m;
 }
 
-static void a_move_awaits_a_response_of_the_successor_unless_the_leader_must_go(void **state)
+static void a_move_awaits_a_response_of_the_successor(void **state)
 {
         struct move_facts f = facts_at(0);
         struct move m = {0};
@@ -46,7 +46,7 @@ static void a_move_awaits_a_response_of_the_successor_unless_the_leader_must_go(
         assert_false(move_is_announced(&m));
         assert_int_equal(decide_at(&m, HOUR_MS), MOVE_POLL);
         f.signalled = true;
-        assert_int_equal(move_decide(&(struct move){0}, &f), MOVE_POLL);
+        assert_int_equal(move_decide(&(struct move){0}, &f), MOVE_WAIT);
 }
 
 static void a_move_is_written_once_the_successor_is_ready(void **state)
@@ -264,6 +264,21 @@ static void a_leaders_failure_forces_a_move_that_is_not_ready(void **state)
         assert_int_equal(ready.missing, MOVE_UNKNOWN);
 }
 
+static void no_move_is_forced_to_a_silent_successor_or_by_a_caller_that_may_decline(void **state)
+{
+        struct move m = reported(false, 7);
+        struct move_facts f = facts_at(HOUR_MS);
+
+        (void)state;
+        f.deadline_ms = START_MS;
+        f.may_decline = true;
+        assert_int_equal(move_decide(&m, &f), MOVE_POLL);
+        f.signalled = f.unheard = true;
+        assert_int_equal(move_decide(&m, &f), MOVE_WAIT);
+        f.unheard = false;
+        assert_int_equal(move_decide(&m, &f), MOVE_FORCE);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -279,10 +294,11 @@ int main(void)
                 cmocka_unit_test(a_cut_off_successor_holds_up_writes_only_if_the_leader_must_go),
                 cmocka_unit_test(a_forced_drain_takes_a_cut_off_successor_only_if_it_lacks_nothing),
                 cmocka_unit_test(a_leaders_failure_forces_a_move_that_is_not_ready),
-                cmocka_unit_test(a_move_awaits_a_response_of_the_successor_unless_the_leader_must_go),
+                cmocka_unit_test(a_move_awaits_a_response_of_the_successor),
                 cmocka_unit_test(a_sick_leader_waits_four_seconds_for_its_successor),
                 cmocka_unit_test(the_wait_for_an_unverified_successor_is_bounded),
                 cmocka_unit_test(a_wait_for_verification_releases_the_leader_from_its_promise),
+                cmocka_unit_test(no_move_is_forced_to_a_silent_successor_or_by_a_caller_that_may_decline),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

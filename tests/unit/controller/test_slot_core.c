@@ -569,6 +569,30 @@ static void a_drain_outlasts_a_later_shutdown(void **state)
         assert_null(slot_holder_of(s, 1));
 }
 
+static void a_requeued_holder_waits_and_keeps_its_drain_id(void **state)
+{
+        (void)state;
+        assert_int_equal(take(1, "a"), SLOT_GRANTED);
+        assert_int_equal(take_as((struct slot_ask){.broker = 2, .beside = true}, "b"), SLOT_GRANTED);
+        slot_requeue(s, 2, &now);
+        assert_null(slot_holder_of(s, 2));
+        assert_non_null(slot_waiter_of(s, 2));
+        assert_int_equal(take(2, "b"), SLOT_HELD);
+}
+
+static void an_older_controller_reads_a_later_deadline_for_a_caller_that_may_decline(void **state)
+{
+        cleanup_with(buf_donep) struct buf out = {0};
+
+        (void)state;
+        assert_int_equal(take_as((struct slot_ask){.broker = 1, .deadline_ms = 5000, .may_decline = true}, "a"), SLOT_GRANTED);
+        assert_int_equal(znode_slot_encode(s, &out), 0);
+        assert_non_null(strstr(buf_cstr(&out), "\"deadline_ms\":65000,"));
+        fail_over();
+        assert_int_equal(s->holders[0].deadline_ms, 5000);
+        assert_true(s->holders[0].may_decline);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -600,6 +624,8 @@ int main(void)
                 TEST(who_waits_hears_that_its_drain_is_undone),
                 TEST(forced_moves_stay_with_their_drain_across_sessions),
                 TEST(only_the_last_ended_drains_are_remembered),
+                TEST(a_requeued_holder_waits_and_keeps_its_drain_id),
+                TEST(an_older_controller_reads_a_later_deadline_for_a_caller_that_may_decline),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

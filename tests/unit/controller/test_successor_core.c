@@ -97,6 +97,18 @@ static void only_a_failover_does_not_wait_for_a_response(void **state)
         assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
 }
 
+static void a_failover_compares_followers_that_have_all_lost_the_leader(void **state)
+{
+        (void)state;
+        first->unreachable = third->unreachable = third->unconfirmed = &only_leader;
+        third->rank = RANK_DEMOTED;
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 3);
+        first->unconfirmed = &only_leader;
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
+        first->behind = true;
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 3);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -106,6 +118,7 @@ int main(void)
                 cmocka_unit_test_setup(a_preference_crosses_no_broken_link_but_a_frozen_leader_is_none,
                                        set_up),
                 cmocka_unit_test_setup(only_a_failover_does_not_wait_for_a_response, set_up),
+                cmocka_unit_test_setup(a_failover_compares_followers_that_have_all_lost_the_leader, set_up),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
