@@ -93,6 +93,29 @@ static void add_operation(enum operation_kind kind, int32_t subject)
         o->delay_ms = draw((int32_t)PICK(5, 200, 8000));
 }
 
+/* The choice of a successor matters only if the leader goes while one follower has long been unable to copy
+ * from it. Independent draws would rarely bring that about. */
+static void aim_at_succession(void)
+{
+        const int32_t *replicas = world.partitions[0].replicas;
+        struct fault *f = world.faults;
+
+        if (world.operations[0].subject->id != replicas[0] || world.n_faults == 0)
+                return;
+        f->kind = (enum fault_kind)PICK(FAULT_CUT_LINK, FAULT_BLOCK_LINK, FAULT_LAG);
+        f->broker = replicas[1 + draw(world.partitions[0].n_replicas - 1)];
+        f->other = replicas[0];
+        f->follows_restart = false;
+        f->delay_ms = -PICK(4000, 16000, 16000);
+        f->duration_ms = 70000;
+        if (world.n_faults > 1 && draw(2)) {
+                f[1].broker = replicas[0];
+                f[1].other = f->broker;
+        }
+        if (draw(2))
+                world.demoted = replicas[1 + draw(world.partitions[0].n_replicas - 1)];
+}
+
 void plan_draw(void)
 {
         enum operation_kind kind = (enum operation_kind)draw(N_OPERATION_KINDS);
@@ -122,6 +145,8 @@ void plan_draw(void)
         world.n_faults = (int32_t)PICK(0, 1, 1, 1, 1, 2, 2, 2, 3);
         for (int32_t i = 0; i < world.n_faults; i++)
                 draw_fault(&world.faults[i]);
+        if (draw(3) == 0)
+                aim_at_succession();
 }
 
 void plan_print(void)
