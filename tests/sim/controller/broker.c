@@ -169,6 +169,7 @@ void broker_start(struct broker *b)
         b->runs = true;
         b->is_stopping = b->has_stepped_down = b->cluster_stops = false;
         b->life++;
+        b->started_ms = time_ms;
         b->epoch = -1;
         b->first_epoch = b->controller_epoch = 0;
         r = start_parts(b);

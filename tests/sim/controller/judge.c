@@ -176,8 +176,7 @@ static bool answers_for_outage(const struct operation *o, int32_t partition)
 {
         if (!o->is_protected || o->kind == OPERATION_SHUTDOWN || o->exited_ms > time_ms ||
             o->restarted_ms <= time_ms || has_failed_lately(o->subject->id, o->verdict_ms) ||
-            !ids_contain(world.partitions[partition].replicas, world.partitions[partition].n_replicas,
-                         o->subject->id))
+            !o->was_in_isr[partition])
                 return false;
         for_each_fault (f) {
                 /* Nobody knows that a broker has lost ZooKeeper until its session expires. */
@@ -186,10 +185,15 @@ static bool answers_for_outage(const struct operation *o, int32_t partition)
 
                 if (f->kind < FAULT_FAILOVER && f->began_ms <= time_ms && f->began_ms > hidden_since_ms)
                         return false;
+                /* The restart of a broker clears the reports about its links. */
+                if (fault_is_active(f) && (f->kind == FAULT_CUT_LINK || f->kind == FAULT_BLOCK_LINK) &&
+                    MAX(world.brokers[f->broker].started_ms, world.brokers[f->other].started_ms) >
+                            MAX(f->began_ms, o->verdict_ms - LINK_NOTICED_MS))
+                        return false;
         }
         for_each_operation (other)
                 if (other != o && other->kind <= OPERATION_SIGTERM && other->began_ms <= time_ms &&
-                    !other->is_protected && other->signalled_ms != 0)
+                    !other->is_protected && (other->signalled_ms != 0 || other->is_forced))
                         return false;
         return true;
 }
@@ -248,7 +252,8 @@ static bool has_record(int32_t broker, int32_t partition, int32_t offset, int32_
 /* Whether the controller has had the means to know that @follower was not copying from @leader. */
 static bool is_known_to_lag(int32_t follower, int32_t leader)
 {
-        bool is_planned = stop_of(leader, time_ms, time_ms) && !has_failed_lately(leader, time_ms);
+        bool is_planned = stop_of(leader, time_ms, time_ms) && !has_failed_lately(leader, time_ms) &&
+                          !has_bad_link(leader);
 
         for_each_fault (f) {
                 int64_t age_ms = fault_is_active(f) ? time_ms - f->began_ms : 0;
@@ -373,7 +378,8 @@ void judge_on_verdict(const struct operation *o)
                                    (int)o->subject->id, (int)other->subject->id);
         if (world.n_faults > 0 || world.n_operations > 1)
                 return;
-        if (!o->is_protected)
+        /* Under saturation, the operator's force or the deadline may come before the limit. */
+        if (!o->is_protected && !(world.is_saturated && (o->is_forced || o->kind == OPERATION_TIMED_STOP)))
                 judge_fail("false-alarm", "the %s of broker %d in a healthy cluster is unprotected",
                            operation_names[o->kind], (int)o->subject->id);
         if (time_ms - o->began_ms > limit_ms)

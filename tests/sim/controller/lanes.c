@@ -9,7 +9,8 @@
 
 static void send_fetch(struct lane *lane);
 
-/* The largest epoch up to @epoch in the log, and where it ends; -1 and 0 if there is none. */
+/* The largest epoch up to @epoch in the log, and where it ends. As epoch_cache_end_offset() does, it returns
+ * @epoch itself if the log has only later ones. */
 static int32_t find_epoch(const struct replica *r, int32_t epoch, int32_t *ret_end)
 {
         int32_t end = r->end;
@@ -17,7 +18,7 @@ static int32_t find_epoch(const struct replica *r, int32_t epoch, int32_t *ret_e
         while (end > 0 && r->log[end - 1].epoch > epoch)
                 end--;
         *ret_end = end;
-        return end > 0 ? r->log[end - 1].epoch : -1;
+        return end > 0 ? r->log[end - 1].epoch : epoch;
 }
 
 /* --- the follower --- */
@@ -85,7 +86,7 @@ static void check_entry(const struct lane *lane, int32_t partition, struct lane_
                 return;
         epoch = find_epoch(r, e->last_epoch, &e->diverging_end);
         if (epoch != e->last_epoch || e->diverging_end < e->offset)
-                e->diverging_epoch = MAX(epoch, 0);
+                e->diverging_epoch = epoch;
 }
 
 static bool is_sound(const struct lane_entry *e)

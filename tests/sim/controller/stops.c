@@ -165,6 +165,11 @@ static void ask_start(struct controller *c, struct request_to_controller *q)
         int64_t deadline_ms = clock_real_ms() - time_ms + o->began_ms + DEADLINE_MS;
         bool has_deadline = o->kind == OPERATION_TIMED_STOP || o->kind == OPERATION_DRAIN;
 
+        /* A real hook names its broker's epoch, so a late request cannot drain the next process. */
+        if (o->kind != OPERATION_DECLARE && has_died(o)) {
+                on_status(KAFKA_STALE_BROKER_EPOCH, NULL, q);
+                return;
+        }
         controller_drain_start(c,
                                &(struct drain_request){.broker_id = o->subject->id,
                                                        .broker_epoch = -1,
@@ -245,6 +250,9 @@ void stop_begin(struct operation *o)
 {
         o->life = o->subject->life;
         o->epoch = o->subject->epoch;
+        for_each_partition (p)
+                o->was_in_isr[p] =
+                        ids_contain(judge_placement(p)->isr, judge_placement(p)->n_isr, o->subject->id);
         renew_drain_id(o);
         if (!o->subject->runs)
                 operation_end(o);
@@ -266,14 +274,17 @@ static void on_declaration_result(struct request_to_controller *q)
         struct operation *o = q->operation;
         bool has_joined = q->error == KAFKA_NONE && q->stop.state == DRAIN_CLUSTER_STOP;
 
-        o->verdict_ms = has_joined ? MIN(o->verdict_ms, time_ms) : o->verdict_ms;
+        if (o->verdict_ms == NEVER) {
+                o->verdict_ms = has_joined ? time_ms : NEVER;
+                o->is_late = has_died(first);
+        }
         if (o->verdict_ms != NEVER && q->error == KAFKA_NONE && q->stop.state == DRAIN_NONE) {
                 operation_end(o);
                 return;
         }
         /* The start of a broker ends only a shutdown that was declared before it. The operator ends any
          * other. */
-        if (first->ended_ms != NEVER && (first->exited_ms == NEVER || o->verdict_ms >= first->exited_ms)) {
+        if (first->ended_ms != NEVER && (first->exited_ms == NEVER || o->is_late)) {
                 q->ask = ask_undo;
                 q->on_result = on_undo_result;
         } else if (o->verdict_ms != NEVER) {

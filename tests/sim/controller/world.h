@@ -76,7 +76,8 @@ struct broker {
         int32_t id;
         struct process process;
         bool runs, is_stopping, has_stepped_down;
-        uint32_t life;                             /* counts its processes */
+        uint32_t life; /* counts its processes */
+        int64_t started_ms;
         int64_t epoch, first_epoch, crashed_epoch; /* `epoch` is -1 while it is not registered */
         int32_t controller_epoch;
         bool draining[BROKERS_MAX + 1], cluster_stops; /* by the controller's last UpdateMetadata */
@@ -138,6 +139,8 @@ struct operation {
         /* NEVER until then. A stop has its verdict, its exit and its restart before it has ended. */
         int64_t began_ms, verdict_ms, exited_ms, restarted_ms, ended_ms;
         bool is_protected, is_forced;
+        bool is_late; /* it has declared a shutdown only after the first broker of that shutdown was gone */
+        bool was_in_isr[PARTITIONS_MAX];
         uint32_t life;
         int64_t epoch, signalled_ms;
         int32_t attempts;
