@@ -83,6 +83,16 @@ static bool overlaps(const struct fault *f, int64_t from_ms, int64_t until_ms)
         return f->began_ms <= until_ms && f->ended_ms >= from_ms;
 }
 
+/* Since when the brokers can have noticed the fault. The restart of a broker clears the reports about its
+ * links. */
+static int64_t link_broke_ms(const struct fault *f)
+{
+        int64_t started_ms = MAX(world.brokers[f->broker].started_ms, world.brokers[f->other].started_ms);
+
+        return f->kind == FAULT_CUT_LINK || f->kind == FAULT_BLOCK_LINK ? MAX(f->began_ms, started_ms)
+                                                                        : f->began_ms;
+}
+
 /* One broken link is no failure of a broker, but two can isolate it. */
 static bool has_failed(int32_t broker, int64_t from_ms, int64_t until_ms)
 {
@@ -185,10 +195,8 @@ static bool answers_for_outage(const struct operation *o, int32_t partition)
 
                 if (f->kind < FAULT_FAILOVER && f->began_ms <= time_ms && f->began_ms > hidden_since_ms)
                         return false;
-                /* The restart of a broker clears the reports about its links. */
-                if (fault_is_active(f) && (f->kind == FAULT_CUT_LINK || f->kind == FAULT_BLOCK_LINK) &&
-                    MAX(world.brokers[f->broker].started_ms, world.brokers[f->other].started_ms) >
-                            MAX(f->began_ms, o->verdict_ms - LINK_NOTICED_MS))
+                if (fault_is_active(f) &&
+                    link_broke_ms(f) > MAX(f->began_ms, o->verdict_ms - LINK_NOTICED_MS))
                         return false;
         }
         for_each_operation (other)
@@ -222,7 +230,8 @@ static bool could_be_in_sync(int32_t broker)
                 if (o->subject->id == broker && o->signalled_ms != 0 &&
                     o->restarted_ms > time_ms - RECOVERY_MS)
                         return false;
-        return world.brokers[broker].runs && !world.is_saturated;
+        return world.brokers[broker].runs && time_ms - world.brokers[broker].started_ms > RECOVERY_MS &&
+               !world.is_saturated;
 }
 
 void judge_on_too_few_replicas(int32_t leader, int32_t partition)
@@ -256,11 +265,11 @@ static bool is_known_to_lag(int32_t follower, int32_t leader)
                           !has_bad_link(leader);
 
         for_each_fault (f) {
-                int64_t age_ms = fault_is_active(f) ? time_ms - f->began_ms : 0;
+                int64_t age_ms = fault_is_active(f) ? time_ms - link_broke_ms(f) : 0;
 
                 if (f->kind != FAULT_LOSE_HOST && fault_breaks_link(f, follower, leader) &&
                     age_ms >= LINK_NOTICED_MS && !has_failed(follower, f->began_ms, time_ms) &&
-                    !has_failed(leader, f->began_ms - AFTERMATH_MS, f->began_ms + LINK_NOTICED_MS))
+                    !has_failed(leader, f->began_ms - AFTERMATH_MS, link_broke_ms(f) + LINK_NOTICED_MS))
                         return true;
                 if (f->kind == FAULT_LAG && f->broker == follower && is_planned && age_ms >= LAG_NOTICED_MS)
                         return true;
@@ -306,6 +315,16 @@ static bool has_long_been_absent(int32_t broker)
         return false;
 }
 
+/* A write to ZooKeeper that a pause of the controller has held up carries out an old decision. */
+static bool may_be_delayed_write(void)
+{
+        for_each_fault (f)
+                if ((f->kind == FAULT_FREEZE || f->kind == FAULT_EXPIRE) && f->ended_ms != NEVER &&
+                    time_ms - f->ended_ms <= 2 * world.zk_latency_ms + 10)
+                        return true;
+        return false;
+}
+
 void judge_on_placement(int32_t partition, const struct placement *to)
 {
         int32_t from = placements[partition].leader;
@@ -314,7 +333,7 @@ void judge_on_placement(int32_t partition, const struct placement *to)
                 note_left_records(partition, last_leaders[partition], to->leader);
         if (from > 0 && to->leader > 0 && to->leader != from &&
             world.brokers[from].replicas[partition].m.role == ROLE_LEADER &&
-            !has_failed_lately(from, time_ms) && has_long_been_absent(to->leader))
+            !has_failed_lately(from, time_ms) && has_long_been_absent(to->leader) && !may_be_delayed_write())
                 judge_fail("needless-stall",
                            "partition %d has moved from broker %d, which served it, to broker %d, which does "
                            "not run",
