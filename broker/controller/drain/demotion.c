@@ -39,11 +39,11 @@ static bool will_move(const struct controller *c, const struct ctx_broker *b, co
         struct election_input in;
         struct successor next;
 
-        if (p->topic->deleting)
+        /* A write that is under way may make @b the leader, or give it a successor. */
+        if (p->in_flight)
+                return true;
+        if (p->leader != b->id || p->topic->deleting)
                 return false;
-        /* A write that was decided before the demotion may still make @b the leader. */
-        if (p->leader != b->id)
-                return p->in_flight;
         ctx_election_input(&c->ctx, p, false, replicas, &in);
         next = choose_successor(&in, MOVE_FOR_DEMOTION);
         /* A silent successor either responds again or leaves the ISR. */
