@@ -150,6 +150,7 @@ struct net_conn {
         _Atomic bool queued; /* the frame waits for memory; frame_charged is the budget's to write then */
         _Atomic bool paused;
         _Atomic size_t pending_bytes;
+        struct pending_history pending_history;
         _Atomic int64_t muted_until_ms; /* 0: not muted */
         struct loop_timer *unmute;      /* NULL until it is first muted */
 

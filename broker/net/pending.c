@@ -5,36 +5,53 @@
 #include "base/clock.h"
 #include "net/net_internal.h"
 
-/* A few small requests in flight cost little, and their producer would lose much of its throughput. */
-#define FREE_BYTES ((size_t)256 * 1024)
+/* A producer with a queue sends larger requests. One with smaller ones may wait constantly, but only for its
+ * round trips. */
+#define FULL_REQUEST_BYTES 8192
 
-static bool reaches_limit(const struct net_server *s, size_t more_bytes)
+static bool reaches_limit(const struct net_server *s, size_t more_bytes, int64_t now_ms)
 {
         size_t max_bytes = s->limits.max_pending_bytes, bytes = atomic_load(&s->pending_bytes) + more_bytes;
 
-        return max_bytes > 0 && bytes >= pending_rate_limit(&s->pending_rate, max_bytes, clock_mono_ms());
+        return max_bytes > 0 && bytes >= pending_rate_limit(&s->pending_rate, max_bytes, now_ms);
 }
 
 void net_request_set_pending(struct net_request *r, size_t bytes)
 {
         size_t more = bytes - r->pending_bytes; /* unsigned: wraps to a subtraction */
+        struct net_conn *c = r->conn;
+        int64_t now_ms;
 
         if (more == 0)
                 return;
-        if (bytes == 0)
-                pending_rate_add(&r->conn->server->pending_rate, r->pending_bytes, clock_mono_ms());
+        now_ms = clock_mono_ms();
+        if (bytes == 0) {
+                pending_rate_add(&c->server->pending_rate, r->pending_bytes, now_ms);
+                pending_rate_add(&c->pending_history.bytes, r->pending_bytes, now_ms);
+        }
         r->pending_bytes = bytes;
-        (void)atomic_fetch_add(&r->conn->pending_bytes, more);
-        (void)atomic_fetch_add(&r->conn->server->pending_bytes, more);
+        pending_history_count(&c->pending_history, atomic_fetch_add(&c->pending_bytes, more) > 0, now_ms);
+        (void)atomic_fetch_add(&c->server->pending_bytes, more);
 }
 
 bool net_request_meets_congestion(const struct net_request *r)
 {
+        int64_t now_ms = clock_mono_ms();
+
+        /* A producer with few requests in flight can fill a link without reaching any limit. */
+        if (r->frame.len >= FULL_REQUEST_BYTES && pending_sets_pace(&r->conn->pending_history, now_ms))
+                return true;
         /* A connection that was paused is read again as soon as the sum is just below the limit. */
-        return reaches_limit(r->conn->server, r->frame.len);
+        return reaches_limit(r->conn->server, r->frame.len, now_ms);
 }
 
 bool conn_has_too_much_pending(const struct net_conn *c)
 {
-        return atomic_load(&c->pending_bytes) >= FREE_BYTES && reaches_limit(c->server, 0);
+        size_t bytes = atomic_load(&c->pending_bytes);
+        int64_t now_ms;
+
+        if (bytes < PENDING_FREE_BYTES)
+                return false;
+        now_ms = clock_mono_ms();
+        return bytes >= pending_allowance(&c->pending_history, now_ms) && reaches_limit(c->server, 0, now_ms);
 }

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "replica/contact_core.h"
 #include "wire/error.h"
 
 /* How long a replica that the controller refused (not alive, or draining: KAFKA-14140) is not proposed again.
@@ -312,16 +313,10 @@ static void note_standstill(struct leader *l, int64_t now_ms)
         l->ticked_ms = now_ms;
 }
 
-void leader_on_tick(struct leader *l, int64_t now_ms, struct leader_effects *ret)
+static void remove_stuck(struct leader *l, int64_t now_ms, struct leader_effects *ret)
 {
         bool any = false;
 
-        *ret = (struct leader_effects){0};
-        note_standstill(l, now_ms);
-        /* What held the HW up may have ended without an event: the lease is back, or who was about to join is
-         * silent. A leader alone in its ISR has nobody whose fetch would bring it up, and its producers may
-         * be waiting, each for the other's append. */
-        maybe_advance_hw(l, now_ms, ret);
         if (l->isr_state != ISR_STEADY)
                 return;
         for (int32_t i = 0; i < l->n_replicas; i++)
@@ -333,11 +328,32 @@ void leader_on_tick(struct leader *l, int64_t now_ms, struct leader_effects *ret
         propose(l, ret);
 }
 
+void leader_on_tick(struct leader *l, int64_t now_ms, struct leader_effects *ret)
+{
+        *ret = (struct leader_effects){0};
+        note_standstill(l, now_ms);
+        /* What held the HW up may have ended without an event: the lease is back, or who was about to join is
+         * silent. A leader alone in its ISR has nobody whose fetch would bring it up, and its producers may
+         * be waiting, each for the other's append. */
+        maybe_advance_hw(l, now_ms, ret);
+        remove_stuck(l, now_ms, ret);
+}
+
+void leader_on_contacts(struct leader *l, const struct follower_contacts *contacts, int64_t now_ms)
+{
+        for (struct leader_replica *r = l->replicas; r < l->replicas + l->n_replicas; r++) {
+                int64_t last_ms = MAX(contact_last_ms(contacts, r->id), INT64_C(1));
+
+                r->absent_since_ms = r->id != l->self && now_ms - last_ms > l->lag_max_ms / 2 ? last_ms : 0;
+        }
+}
+
 /* --- events --- */
 
 void leader_on_append(struct leader *l, int64_t leo, int64_t now_ms, struct leader_effects *ret)
 {
         struct leader_replica *self = find(l, l->self);
+        bool has_absentee = false;
 
         *ret = (struct leader_effects){0};
         /* Who had everything until now was caught up until now: a follower is not asked, and does not ask,
@@ -345,12 +361,18 @@ void leader_on_append(struct leader *l, int64_t leo, int64_t now_ms, struct lead
         for (int32_t i = 0; i < l->n_replicas; i++) {
                 struct leader_replica *r = &l->replicas[i];
 
-                if (r->in_isr && r->leo == l->leo && leo > l->leo)
-                        r->last_caught_up_ms = MAX(r->last_caught_up_ms, now_ms);
+                if (!r->in_isr || r->leo != l->leo || leo <= l->leo)
+                        continue;
+                r->last_caught_up_ms = MAX(r->last_caught_up_ms, r->absent_since_ms ?: now_ms);
+                has_absentee |= r->absent_since_ms != 0;
         }
         l->leo = leo;
         self->leo = leo;
         maybe_advance_hw(l, now_ms, ret);
+        /* A producer that waits for one partition writes to the next only afterwards, and must not wait for the same
+         * follower in each of them. */
+        if (has_absentee && now_ms - l->ticked_ms <= l->lag_max_ms)
+                remove_stuck(l, now_ms, ret);
 }
 
 void leader_on_sync(struct leader *l, int64_t offset, int64_t now_ms, struct leader_effects *ret)
@@ -373,6 +395,7 @@ static void update_progress(const struct leader *l, struct leader_replica *r, co
         r->draining = f->draining;
         r->last_fetch_leader_leo = l->leo;
         r->last_fetch_ms = r->confirmed_ms = f->now_ms;
+        r->absent_since_ms = 0;
         r->sighting.owes_fetch = false;
         r->broker_epoch = f->broker_epoch; /* with the offset, from the same request (KAFKA-15221) */
 }

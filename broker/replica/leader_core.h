@@ -29,6 +29,7 @@ struct leader_replica { /* the leader itself has one, too */
         bool draining;    /* at the time of its latest fetch */
         int64_t leo, last_fetch_leader_leo, last_fetch_ms, last_caught_up_ms;
         int64_t confirmed_ms;   /* when it last fetched in this leader epoch */
+        int64_t absent_since_ms; /* when it last fetched any partition, if that is long ago; else 0 */
         int64_t log_start;      /* where its log begins, as it said last */
         int64_t sent_from;      /* offset of the latest records that it was sent */
         int64_t broker_epoch;   /* from its latest fetch, -1 unknown (KIP-903) */
@@ -114,6 +115,9 @@ bool leader_is_irreplaceable(const struct leader *l);
 
 /* Periodically, every lag_max_ms / 2: who fell behind leaves. */
 void leader_on_tick(struct leader *l, int64_t now_ms, struct leader_effects *ret);
+/* Before each tick. It lets the next append remove a follower that has long stopped fetching. */
+struct follower_contacts;
+void leader_on_contacts(struct leader *l, const struct follower_contacts *contacts, int64_t now_ms);
 
 /* The controller's answer to proposal number @proposal. @error: a Kafka code. */
 struct leader_isr_result {

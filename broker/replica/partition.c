@@ -628,7 +628,7 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
                         transfer_on_unprotected_append(&p->transfer, ret->required_offset);
                 else if (ret_effects->appended)
                         write_window_on_append(&p->window, &p->leader, p->env->window_bytes, ret->base_offset,
-                                               (int64_t)len, clock_mono_ms());
+                                               (int64_t)len);
         }
         if (ret->error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER)
                 ret->error = judge_gap(p);

@@ -16,6 +16,7 @@
 #include "log/partition_log.h"
 #include "replica/fate_core.h"
 #include "replica/follower_core.h"
+#include "replica/contact_core.h"
 #include "replica/leader_core.h"
 #include "replica/purgatory.h"
 #include "replica/read_replica_core.h"
@@ -46,6 +47,7 @@ struct partition_env { /* the same for all partitions of a broker; outlives them
         _Atomic int32_t *n_loading;      /* partitions with `loading` set */
         _Atomic int64_t *abandoned;      /* see last_records_abandoned(). NULL allowed */
         _Atomic int64_t *transfer_ms;    /* see replica_manager_transfer_ms() */
+        struct follower_contacts contacts;
         void *userdata;
 };
 

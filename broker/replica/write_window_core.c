@@ -7,9 +7,9 @@
 #define SILENCE_MS 1000
 /* A producer that is held back for many partitions visits each only every few seconds. */
 #define SATURATION_MS 5000
-#define SAMPLE_MS     1000
-/* 10 KiB of the default window. A producer with a queue fills its batches, and those of Java have 16 KiB. */
-#define LIGHT_DIVISOR 256
+/* 8 KiB of the default window. A producer with a queue fills more than half of each batch, and those of Java
+ * have 16 KiB. */
+#define LIGHT_DIVISOR 320
 
 int64_t write_window_limit(int32_t fetch_max_bytes)
 {
@@ -88,27 +88,12 @@ void write_window_on_saturation(struct write_window *w, int64_t now_ms)
         w->saturated_until_ms = now_ms + SATURATION_MS;
 }
 
-/* A producer with few and small requests in flight, as in Java, fills a link without filling the window. Its
- * writes then usually find earlier ones unacknowledged, which those of a producer with time to spare do not.
- */
-static void sample_queue(struct write_window *w, bool finds_queue, int64_t now_ms)
-{
-        if (now_ms - w->sample.since_ms >= SAMPLE_MS) {
-                if (w->sample.n_queued > w->sample.n_others && now_ms - w->sample.since_ms < SATURATION_MS)
-                        write_window_on_saturation(w, now_ms);
-                w->sample.since_ms = now_ms;
-                w->sample.n_queued = w->sample.n_others = 0;
-        }
-        w->sample.n_queued += finds_queue;
-        w->sample.n_others += !finds_queue;
-}
-
 void write_window_on_append(struct write_window *w, const struct leader *l, int64_t limit_bytes,
-                            int64_t first_offset, int64_t bytes, int64_t now_ms)
+                            int64_t first_offset, int64_t bytes)
 {
         bool extends_last;
 
-        sample_queue(w, uncommitted_bytes(w, l->hw) >= 2 * limit_bytes / LIGHT_DIVISOR, now_ms);
+        (void)uncommitted_bytes(w, l->hw); /* frees the committed spans */
         extends_last = w->n_spans == WRITE_WINDOW_SPANS ||
                        (w->n_spans > 0 && w->spans[w->n_spans - 1].bytes < limit_bytes / WRITE_WINDOW_SPANS);
         assert(first_offset < l->leo && (w->n_spans == 0 || w->spans[w->n_spans - 1].end_offset < l->leo));

@@ -27,10 +27,6 @@ struct write_window {
         int64_t reserved_bytes;     /* of writes that have waited, and will be appended in a moment */
         int64_t saturated_until_ms; /* producers have been held back shortly before this */
         struct {
-                int64_t since_ms;
-                int32_t n_queued, n_others; /* appends that found a queue, and that did not */
-        } sample;
-        struct {
                 int32_t follower;
                 int64_t until_ms;                 /* 0: no follower is being let in */
                 int64_t leader_end, follower_end; /* when that began */
@@ -57,7 +53,7 @@ void write_window_reserve(struct write_window *w, int64_t bytes);
 void write_window_on_saturation(struct write_window *w, int64_t now_ms);
 /* A write with acks=all has extended the log from @first_offset to the leader's present log end. */
 void write_window_on_append(struct write_window *w, const struct leader *l, int64_t limit_bytes,
-                            int64_t first_offset, int64_t bytes, int64_t now_ms);
+                            int64_t first_offset, int64_t bytes);
 
 /* After leader_on_fetch(), with the lap that it reports. */
 void write_window_on_lap(struct write_window *w, const struct leader *l, int32_t follower_id,

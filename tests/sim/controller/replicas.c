@@ -220,8 +220,7 @@ void replica_produce(struct broker *b, int32_t partition, bool is_acks_all, bool
         r->m.leader.may_commit = true;
         leader_on_append(&r->m.leader, r->end, time_ms, &e);
         if (is_acks_all)
-                write_window_on_append(&r->m.window, &r->m.leader, WINDOW_RECORDS, r->end - 1, is_large,
-                                       time_ms);
+                write_window_on_append(&r->m.window, &r->m.leader, WINDOW_RECORDS, r->end - 1, is_large);
         else
                 transfer_on_unprotected_append(&r->m.transfer, r->end);
         replica_perform(b, partition, &e);

@@ -142,6 +142,31 @@ static void suspended_requests_leave_memory_to_other_connections(void **state)
         answer_held(&f, 0, 1);
 }
 
+static void a_connection_whose_work_completes_quickly_may_have_more_pending(void **state)
+{
+        struct pending_history history = {0};
+
+        (void)state;
+        assert_int_equal(pending_allowance(&history, 5000), PENDING_FREE_BYTES);
+        pending_rate_add(&history.bytes, 20 * MIB, 5000);
+        assert_int_equal(pending_allowance(&history, 6000), 10 * MIB);
+        assert_int_equal(pending_allowance(&history, 7000), PENDING_FREE_BYTES);
+}
+
+static void pending_work_sets_the_pace_of_a_connection_that_nearly_always_waits(void **state)
+{
+        (void)state;
+        for (int64_t wait_ms = 10; wait_ms <= 90; wait_ms += 40) {
+                struct pending_history history = {0};
+
+                for (int64_t now_ms = 5000; now_ms < 7000; now_ms += 100) {
+                        pending_history_count(&history, false, now_ms);
+                        pending_history_count(&history, true, now_ms + wait_ms);
+                }
+                assert_int_equal(pending_sets_pace(&history, 7000), wait_ms == 90);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -149,6 +174,8 @@ int main(void)
                 cmocka_unit_test(the_limit_is_the_work_of_one_second),
                 cmocka_unit_test(a_suspended_request_holds_its_connection_until_it_is_yielded_or_answered),
                 cmocka_unit_test(suspended_requests_leave_memory_to_other_connections),
+                cmocka_unit_test(a_connection_whose_work_completes_quickly_may_have_more_pending),
+                cmocka_unit_test(pending_work_sets_the_pace_of_a_connection_that_nearly_always_waits),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

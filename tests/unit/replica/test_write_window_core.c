@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "replica/contact_core.h"
 #include "replica/write_window_core.h"
 
 #define LIMIT      2500
@@ -65,7 +66,7 @@ static void append_unprotected(int64_t records)
 static void append(int64_t records, int64_t bytes)
 {
         append_unprotected(records);
-        write_window_on_append(&w, &l, LIMIT, l.leo - records, bytes, now_ms);
+        write_window_on_append(&w, &l, LIMIT, l.leo - records, bytes);
 }
 
 static void fetch(int32_t follower, int64_t offset)
@@ -271,8 +272,9 @@ static void a_producer_with_five_small_requests_in_flight_makes_way_too(void **s
         (void)state;
         assert_int_equal(lead(2, 500), 0);
         for (; now_ms < 20000 && !proposes(); now_ms += FETCH_MS) {
-                for (int i = 0; i < 5 && has_room(); i++)
-                        append(2, 16);
+                write_window_on_saturation(&w, now_ms);
+                for (int i = 0; i < 5 && write_window_has_room(&w, &l, LIMIT, 8, now_ms); i++)
+                        append(2, 8);
                 fetch(2, l.leo);
                 fetch(3, end_of(3) + 10);
         }
@@ -346,6 +348,33 @@ static void producers_resume_when_a_rejoining_follower_stops_or_slows_down(void 
         }
 }
 
+static void
+the_first_write_to_an_idle_partition_removes_only_a_follower_that_has_long_been_absent(void **state)
+{
+        static const int64_t absences_ms[] = {500, LAG_MAX_MS - 5000, LAG_MAX_MS + 1000};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(absences_ms); i++) {
+                struct follower_contacts contacts = {0};
+
+                assert_int_equal(lead(3, 0), 0);
+                fetch(2, 0);
+                fetch(3, 0);
+                contact_note(&contacts, 3, 2 * LAG_MAX_MS - absences_ms[i]);
+                for (; now_ms < 2 * LAG_MAX_MS; now_ms += 1000) {
+                        contact_note(&contacts, 2, now_ms);
+                        leader_on_contacts(&l, &contacts, now_ms);
+                        assert_false(proposes());
+                }
+                append(10, BATCH);
+                assert_int_equal(l.isr_state == ISR_PROPOSED, absences_ms[i] > LAG_MAX_MS);
+                fetch(2, l.leo);
+                now_ms += 6000;
+                assert_int_equal(proposes(), absences_ms[i] > 500);
+        }
+        assert_true(leader_find_replica(&l, 2)->in_proposal);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -367,6 +396,8 @@ int main(void)
                 cmocka_unit_test(only_a_follower_that_keeps_pace_slows_the_producers_down),
                 cmocka_unit_test(producers_that_are_not_held_back_never_wait_for_an_outsider),
                 cmocka_unit_test(producers_resume_when_a_rejoining_follower_stops_or_slows_down),
+                cmocka_unit_test(
+                        the_first_write_to_an_idle_partition_removes_only_a_follower_that_has_long_been_absent),
         };
 
         return cmocka_run_group_tests(tests, NULL, tear_down);
