@@ -19,7 +19,7 @@ foreach unit, suffix : {'stepdown-sidecar.service': '', 'stepdown-sidecar@.servi
 endforeach
 install_data('stepdown-outlast@.target', install_dir: unit_dir)
 
-# For units that are not ours: copied by who wants them (docs/operating/other-brokers.md).
+# For units that are not ours: copied by who wants them (docs/reference/kafka-sidecar.md#other-brokers).
 dropin_dir = get_option('prefix') / get_option('datadir') / 'stepdown' / 'dropins'
 configure_file(input: 'dropins/kafka.conf.in', output: 'kafka.conf', configuration: unit_paths, install: true,
     install_dir: dropin_dir)

@@ -7,7 +7,7 @@
  *       '------------------- no fault for the whole recovery period -----------------'
  *
  * Time is counted in ticks that the process has executed, so a paused process ages nothing. The reasons are
- * in docs/internals/decisions/0022-one-health-state-per-broker.md. */
+ * in docs/internals/replication.md#one-health-state-per-broker. */
 #pragma once
 
 #include "health/isolation_core.h"

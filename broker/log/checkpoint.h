@@ -28,7 +28,7 @@ int checkpoint_read_epochs(const char *path, struct epoch_cache *ret) must_check
 int checkpoint_begin(struct buf *out, size_t n) must_check;
 int checkpoint_add_offset(struct buf *out, const char *topic, int32_t partition, int64_t offset) must_check;
 
-/* Atomic, but without a sync: docs/internals/decisions/0002-epoch-checkpoint-sync.md. */
+/* Atomic, but without a sync: docs/internals/storage.md#a-new-leader-epoch-is-not-synced. */
 int checkpoint_write_epochs(const char *path, const struct epoch_cache *c) must_check;
 /* Write @path.tmp and rename it over @path, without any sync: for what can be had again after a power loss.
  */

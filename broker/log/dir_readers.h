@@ -1,5 +1,5 @@
 /* The threads that read one log directory for its clients, and the budget for what they load ahead of the
- * responses (docs/internals/disk-io.md). Any thread. */
+ * responses (docs/internals/storage.md). Any thread. */
 #pragma once
 
 #include "log/disk_queue.h"

@@ -1,4 +1,4 @@
-/* Reading a log without waiting for the disk (docs/internals/disk-io.md).
+/* Reading a log without waiting for the disk (docs/internals/storage.md).
  *
  * Between read_attempt_begin() and read_attempt_end(), the calling thread's reads of segment files fail with
  * -EAGAIN where they would wait. The attempt records the first such miss, and all later reads fail too.

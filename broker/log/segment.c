@@ -1,4 +1,4 @@
-/* See segment.h for the rules, docs/internals/log-format.md for the bytes. */
+/* See segment.h for the rules, docs/internals/storage.md for the bytes. */
 #include "log/segment.h"
 
 #include <errno.h>

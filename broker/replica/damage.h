@@ -1,5 +1,5 @@
 /* Damaged replicas: their logs lack records or hold corrupt ones (log/log_damage.h). The replica manager's
- * "verifier" thread finds and repairs them; docs/internals/repair.md follows one repair. */
+ * "verifier" thread finds and repairs them; docs/internals/storage.md follows one repair. */
 #pragma once
 
 #include <stdbool.h>

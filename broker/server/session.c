@@ -3,7 +3,7 @@
  *
  * A new session is a new broker epoch. When a session is lost everything that was led under it is given up
  * before a new one is opened, and is led again only when LeaderAndIsr says so (zk-fencing §2.5 rule 4;
- * docs/internals/decisions/0003): the controller sees the new epoch as a bounce and elects anew. Under the
+ * docs/internals/replication.md): the controller sees the new epoch as a bounce and elects anew. Under the
  * policy `shutdown`, or when every attempt at a new session has failed, the broker stops instead, logs
  * closed. */
 #include "server/server_internal.h"

@@ -5,7 +5,7 @@
  *
  * Nobody tells a process how long it has after a SIGTERM. So leadership goes first: at once when it is this
  * broker's turn, and after LEAVING_MS in any case. What waits for the turn then is only the end of the
- * process (docs/internals/decisions/0011). */
+ * process (docs/internals/controller.md#on-sigterm-transfer-leadership-first). */
 #include "server/server_internal.h"
 
 #include <errno.h>

@@ -9,7 +9,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no controller"
           description: Elections and drains are unavailable. Check ZooKeeper.
-          runbook: docs/operating/troubleshooting.md#zookeeper-is-down
+          runbook: docs/operating/broker-runbooks.md#zookeeper-is-down
 
       - alert: StepdownTwoControllers
         expr: sum by (job) (stepdown_controller_active) > 1
@@ -18,7 +18,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has {{ $value }} active controllers"
           description: The older one is fenced. Check that the job scrapes only one cluster, then check for paused hosts and clock errors.
-          runbook: docs/operating/troubleshooting.md#zookeeper-is-down
+          runbook: docs/operating/broker-runbooks.md#two-controllers-are-active
 
       - alert: StepdownOfflinePartitions
         expr: max by (job) (stepdown_controller_offline_partitions) > 0
@@ -27,7 +27,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.job }} have no leader"
           description: They are offline until an eligible replica returns. Run `stepdown topics list --unavailable-partitions`.
-          runbook: docs/operating/troubleshooting.md#a-disk-has-failed
+          runbook: docs/operating/broker-runbooks.md#partitions-are-offline
 
       - alert: StepdownPartitionWaitsForBroker
         expr: stepdown_controller_partition_waiting > 0
@@ -54,7 +54,7 @@ groups:
         annotations:
           summary: "{{ $value }} replicas on {{ $labels.instance }} are still damaged"
           description: They lack records or hold corrupt ones, and are not in sync. The log event log-damaged names them.
-          runbook: docs/operating/damage.md#a-replica-is-damaged
+          runbook: docs/operating/broker-runbooks.md#a-replica-is-damaged
 
       - alert: StepdownReplicaUnrepairable
         expr: stepdown_unrepairable_replicas > 0
@@ -63,7 +63,7 @@ groups:
         annotations:
           summary: "{{ $value }} replicas on {{ $labels.instance }} lack records that no other replica has"
           description: Consumers stop at those offsets. The log event log-unrepairable names them.
-          runbook: docs/operating/damage.md#no-replica-has-a-sound-copy
+          runbook: docs/operating/broker-runbooks.md#no-replica-has-an-intact-copy
 
       - alert: StepdownRecordsLost
         expr: stepdown_log_lost_offsets_total > 0 unless stepdown_log_lost_offsets_total == stepdown_log_lost_offsets_total offset 1h
@@ -71,7 +71,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} gave up records that no replica has"
           description: The log event records-lost names the partition and the offsets.
-          runbook: docs/operating/damage.md#no-replica-has-a-sound-copy
+          runbook: docs/operating/broker-runbooks.md#no-replica-has-an-intact-copy
 
       - alert: StepdownClockDiffers
         expr: abs(stepdown_clock_offset_seconds) > 60
@@ -80,7 +80,7 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} differs from ZooKeeper's by {{ $value }} s"
           description: Data expires by the earlier clock, so retention may be delayed.
-          runbook: docs/operating/damage.md#a-clock-is-wrong
+          runbook: docs/operating/broker-runbooks.md#a-clock-is-wrong
 
       - alert: StepdownRetentionBlocked
         expr: stepdown_retention_blocked_replicas > 0
@@ -89,7 +89,7 @@ groups:
         annotations:
           summary: "Future timestamps block the retention of {{ $value }} replicas on {{ $labels.instance }}"
           description: These logs grow without limit. The log event retention-blocked names them.
-          runbook: docs/operating/damage.md#retention-is-blocked-by-a-timestamp
+          runbook: docs/operating/broker-runbooks.md#retention-is-blocked-by-a-timestamp
 
       - alert: StepdownZooKeeperRestored
         expr: max by (job) (stepdown_zookeeper_restored) > 0
@@ -107,7 +107,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.job }} are below min.insync.replicas"
           description: Writes with acks=all fail. Run `stepdown topics list --under-replicated-partitions`.
-          runbook: docs/operating/troubleshooting.md#a-broker-does-not-catch-up
+          runbook: docs/operating/broker-runbooks.md#a-broker-does-not-catch-up
 
       - alert: StepdownPartitionsUnderReplicated
         expr: sum by (job) (stepdown_under_replicated_partitions) > 0
@@ -116,7 +116,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.job }} have been under-replicated for 15 minutes"
           description: Run `stepdown cluster` to find the offline or lagging broker.
-          runbook: docs/operating/troubleshooting.md#a-broker-does-not-catch-up
+          runbook: docs/operating/broker-runbooks.md#a-broker-does-not-catch-up
 
       - alert: StepdownUncleanElection
         expr: sum by (job) (increase(stepdown_controller_elections_total{kind="unclean"}[15m])) > 0
@@ -124,7 +124,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} had an unclean leader election"
           description: Acknowledged records may be lost. `stepdown state-changes` shows the partitions.
-          runbook: docs/operating/troubleshooting.md#a-disk-has-failed
+          runbook: docs/operating/broker-runbooks.md#an-unclean-election-has-happened
 
   - name: stepdown-drains
     rules:
@@ -136,7 +136,7 @@ groups:
         annotations:
           summary: "A stop of the broker on {{ $labels.instance }} would not be protected"
           description: Run `stepdown doctor` on that host or pod. It names the cause and the fix.
-          runbook: docs/operating/kafka.md#troubleshoot
+          runbook: docs/operating/stop-runbooks.md#the-doctor-reports-a-problem
 
       - alert: StepdownDrainStalled
         expr: stepdown_drain_stalled == 1
@@ -145,7 +145,7 @@ groups:
         annotations:
           summary: "The drain on {{ $labels.instance }} is stalled"
           description: Run `stepdown drain --status` on that host to see what blocks it.
-          runbook: docs/operating/troubleshooting.md#a-stop-is-slow
+          runbook: docs/operating/stop-runbooks.md#a-stop-waits
 
       - alert: StepdownStopBlocked
         expr: stepdown_stop_blocked_seconds > 600
@@ -153,7 +153,7 @@ groups:
         annotations:
           summary: "A stop on {{ $labels.instance }} is blocked, and nothing ahead of it makes progress"
           description: The broker keeps serving. `stepdown drain --status` on that host names the cause and the way out.
-          runbook: docs/operating/waiting.md#a-stop-is-blocked
+          runbook: docs/operating/stop-runbooks.md#a-stop-waits
 
       - alert: StepdownWaitOutlastsDeadline
         expr: >-
@@ -164,7 +164,7 @@ groups:
         annotations:
           summary: "The stop on {{ $labels.instance }} will reach its deadline before it is safe"
           description: Another broker is catching up too slowly. `stepdown drain --status` on that host names it.
-          runbook: docs/operating/maintenance.md#when-the-forecast-exceeds-the-deadline
+          runbook: docs/operating/stop-runbooks.md#a-stop-will-reach-its-deadline
 
       # Uses the time and not the counter, because the sidecar restarts with its host.
       - alert: StepdownStoppedUnprotected
@@ -173,7 +173,7 @@ groups:
         annotations:
           summary: "The broker beside {{ $labels.instance }} stopped without protection"
           description: The field `unprotected` in last-stop.json on that host gives the reason.
-          runbook: docs/operating/troubleshooting.md#a-stop-was-unprotected
+          runbook: docs/operating/stop-runbooks.md#a-stop-was-unprotected
 
       - alert: StepdownLeaderChangeForced
         expr: increase(stepdown_controller_forced_moves_total[15m]) > 0
@@ -181,7 +181,7 @@ groups:
         annotations:
           summary: "The controller on {{ $labels.instance }} moved leadership to a replica that had not caught up"
           description: Records written with acks=0 or acks=1 may be lost. See the event leader-transfer-forced.
-          runbook: docs/operating/clients.md#no-record-is-lost
+          runbook: docs/operating/broker-runbooks.md#a-leader-change-was-forced
 
       - alert: StepdownDrainIncomplete
         expr: sum by (job, instance, verdict) (increase(stepdown_drains_total{verdict=~"incomplete|no-controller"}[15m])) > 0
@@ -189,7 +189,7 @@ groups:
         annotations:
           summary: "A drain on {{ $labels.instance }} ended as {{ $labels.verdict }}"
           description: The broker still led partitions. See last-stop.json on that host.
-          runbook: docs/operating/troubleshooting.md#verdicts
+          runbook: docs/operating/stop-runbooks.md#a-stop-was-unprotected
 
       # Uses the controller's counter, because a sidecar's is lost with its pod or host.
       - alert: StepdownBrokerLeftUndrained
@@ -198,7 +198,7 @@ groups:
         annotations:
           summary: "A broker of {{ $labels.job }} exited before its drain completed"
           description: Its remaining partitions failed over or are offline. Run `stepdown drains`.
-          runbook: docs/operating/troubleshooting.md#a-stop-timed-out
+          runbook: docs/operating/broker-runbooks.md#a-broker-exited-during-its-drain
 
       # A roll over many brokers holds the slot for hours, but ends a drain every few minutes.
       - alert: StepdownDrainSlotHeld
@@ -210,7 +210,7 @@ groups:
         annotations:
           summary: "A broker of {{ $labels.job }} is not releasing the drain slot"
           description: Other drains are blocked. `stepdown cluster` shows the holder.
-          runbook: docs/operating/troubleshooting.md#another-broker-holds-the-drain-slot
+          runbook: docs/operating/stop-runbooks.md#the-drain-slot-is-not-released
 
   # Every sidecar and gate replica reports the whole cluster, so each rule aggregates by job.
   - name: stepdown-kafka
@@ -222,7 +222,7 @@ groups:
         annotations:
           summary: "No sidecar or gate of {{ $labels.job }} can read the cluster"
           description: Kafka is down or rejects the credentials, and the other alerts cannot fire. The status page gives the cause.
-          runbook: docs/operating/monitoring.md#kafkas-alerts
+          runbook: docs/operating/kafka-runbooks.md#stepdown-cannot-read-the-cluster
 
       - alert: StepdownKafkaNoController
         expr: max by (job) (stepdown_cluster_controller_available) == 0
@@ -231,7 +231,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no active controller"
           description: No leader can be elected, and every stop waits. Check the controllers or ZooKeeper.
-          runbook: docs/operating/monitoring.md#kafkas-alerts
+          runbook: docs/operating/kafka-runbooks.md#there-is-no-active-controller
 
       - alert: StepdownKafkaOfflinePartitions
         expr: max by (job) (stepdown_cluster_offline_partitions) > 0
@@ -240,7 +240,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.job }} have no leader"
           description: Start the brokers that `stepdown cluster` lists as down.
-          runbook: docs/operating/monitoring.md#kafkas-alerts
+          runbook: docs/operating/kafka-runbooks.md#a-node-is-down
 
       - alert: StepdownKafkaUnderMinIsr
         expr: max by (job) (stepdown_cluster_under_min_isr_partitions) > 0
@@ -249,7 +249,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.job }} are below min.insync.replicas"
           description: Writes with acks=all fail. The status page shows the brokers that are down or catching up.
-          runbook: docs/operating/monitoring.md#kafkas-alerts
+          runbook: docs/operating/kafka-runbooks.md#a-node-is-down
 
       # A roll keeps the cluster under-replicated for hours, but each node only for minutes.
       - alert: StepdownKafkaNodeLagging
@@ -259,7 +259,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.node_id }} of {{ $labels.job }} has had replicas out of sync for 15 minutes"
           description: Stops of other brokers wait for it. Run `stepdown broker {{ $labels.node_id }}`.
-          runbook: docs/operating/monitoring.md#kafkas-alerts
+          runbook: docs/operating/kafka-runbooks.md#a-broker-does-not-catch-up
 
       - alert: StepdownKafkaNodeDown
         expr: max by (job, node_id) (stepdown_cluster_node_up) == 0
@@ -268,7 +268,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.node_id }} of {{ $labels.job }} has been down for 10 minutes"
           description: Stops of other nodes wait for it if a partition or the quorum needs it.
-          runbook: docs/operating/monitoring.md#kafkas-alerts
+          runbook: docs/operating/kafka-runbooks.md#a-node-is-down
 
       - alert: StepdownKafkaLogDirectoryOffline
         expr: max by (job, node_id) (stepdown_cluster_node_failed_replicas) > 0
@@ -277,7 +277,7 @@ groups:
         annotations:
           summary: "{{ $value }} replicas on node {{ $labels.node_id }} of {{ $labels.job }} are offline"
           description: A log directory has failed. Repair the disk, and restart the broker.
-          runbook: docs/operating/monitoring.md#kafkas-alerts
+          runbook: docs/operating/kafka-runbooks.md#a-broker-does-not-catch-up
 
       - alert: StepdownKafkaSlotHeld
         expr: max by (job, node_id) (stepdown_cluster_slot_holder) > 0
@@ -286,7 +286,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.node_id }} of {{ $labels.job }} has held the drain slot for an hour"
           description: No other node can stop. `stepdown drains` shows who requested it.
-          runbook: docs/operating/monitoring.md#kafkas-alerts
+          runbook: docs/operating/stop-runbooks.md#the-drain-slot-is-not-released
 
       - alert: StepdownKafkaSlotUnreadable
         expr: max by (job) (stepdown_cluster_slot_readable) == 0
@@ -295,7 +295,7 @@ groups:
         annotations:
           summary: "The drain slot of {{ $labels.job }} cannot be read"
           description: Stops wait, or go ahead without it. Run `stepdown doctor`.
-          runbook: docs/reference/kafka-sidecar.md#the-topic-__stepdown
+          runbook: docs/operating/kafka-runbooks.md#stepdown-cannot-read-the-cluster
 
   - name: stepdown-brokers
     rules:
@@ -306,7 +306,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} has not responded for 10 minutes"
           description: The broker (port 9644) or its sidecar (9645) is down or cannot be reached.
-          runbook: docs/operating/troubleshooting.md#the-sidecar-is-down
+          runbook: docs/operating/stop-runbooks.md#the-sidecar-is-down
 
       # The failover and the restart are too fast for any other alert.
       - alert: StepdownBrokerCrashesRepeatedly
@@ -316,7 +316,7 @@ groups:
         annotations:
           summary: "The broker beside {{ $labels.instance }} has crashed more than once within an hour"
           description: Each crash can lose records written with acks=1. Check its log, and the kernel's for a lack of memory.
-          runbook: docs/operating/crashes.md#when-a-broker-crashes
+          runbook: docs/operating/broker-runbooks.md#a-broker-crashes
 
       # The gauge is also 0 while the broker restarts. Sidecars beside other kinds of broker do not export it.
       - alert: StepdownBrokerUnwatched
@@ -326,7 +326,7 @@ groups:
         annotations:
           summary: "The sidecar on {{ $labels.instance }} would not notice a crash of its broker"
           description: A failover would wait for the session timeout. Check that the broker runs, as the same user as the sidecar.
-          runbook: docs/operating/crashes.md#when-a-broker-crashes
+          runbook: docs/operating/broker-runbooks.md#a-broker-crashes
 
       - alert: StepdownZooKeeperSessionLost
         expr: stepdown_session_lost == 1
@@ -335,7 +335,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot re-establish its ZooKeeper session"
           description: The broker leads nothing until it is registered again. Do not restart it.
-          runbook: docs/operating/troubleshooting.md#zookeeper-is-down
+          runbook: docs/operating/broker-runbooks.md#zookeeper-is-down
 
       - alert: StepdownZooKeeperSessionsExpire
         expr: increase(stepdown_zk_sessions_expired_total[1h]) > 2
@@ -343,7 +343,7 @@ groups:
         annotations:
           summary: "The ZooKeeper session of {{ $labels.instance }} expires repeatedly"
           description: Each expiry causes elections. Check ZooKeeper's fsync latency, swapping and CPU steal time.
-          runbook: docs/operating/troubleshooting.md#zookeeper-is-down
+          runbook: docs/operating/broker-runbooks.md#zookeeper-is-down
 
       - alert: StepdownCertificateExpires
         expr: stepdown_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
@@ -351,7 +351,7 @@ groups:
         annotations:
           summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires within two weeks"
           description: Renew it. If you have, the broker's event tls-reload-failed shows why it keeps the old one.
-          runbook: docs/operating/security.md#certificates
+          runbook: docs/operating/broker-runbooks.md#a-certificate-expires
 
       - alert: StepdownProducePurgatoryGrows
         expr: >-
@@ -362,7 +362,7 @@ groups:
         annotations:
           summary: "A growing backlog of {{ $value }} produce requests awaits replication on {{ $labels.instance }}"
           description: An in-sync follower is slow. Run `stepdown topics list --under-replicated-partitions`.
-          runbook: docs/operating/troubleshooting.md#a-broker-does-not-catch-up
+          runbook: docs/operating/broker-runbooks.md#writes-are-slow
 
       - alert: StepdownWritesTimeOut
         expr: increase(stepdown_purgatory_completed_total{purgatory="produce",outcome="expired"}[2m]) > 0
@@ -371,7 +371,7 @@ groups:
         annotations:
           summary: "Writes to {{ $labels.instance }} with acks=all time out"
           description: The field BEHIND in `journalctl -u stepdown-broker -o verbose EVENT=produce-timed-out` lists the lagging brokers.
-          runbook: docs/operating/troubleshooting.md#a-broker-does-not-catch-up
+          runbook: docs/operating/broker-runbooks.md#writes-are-slow
 
       - alert: StepdownProduceSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(stepdown_request_seconds_bucket{api="Produce"}[5m]))) > 1
@@ -380,7 +380,7 @@ groups:
         annotations:
           summary: "p99 produce latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           description: acks=all waits for the slowest in-sync replica. Check the followers' disks and network.
-          runbook: docs/operating/troubleshooting.md#a-broker-does-not-catch-up
+          runbook: docs/operating/broker-runbooks.md#writes-are-slow
 
       - alert: StepdownConnectionsRefused
         expr: increase(stepdown_net_connections_closed_total{reason="over-limit"}[5m]) > 0
@@ -389,7 +389,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is rejecting connections at max.connections"
           description: Find the client that opens them, or raise the limit in broker.yaml.
-          runbook: docs/operating/troubleshooting.md#connections-are-rejected
+          runbook: docs/operating/broker-runbooks.md#connections-are-rejected
 
       - alert: StepdownDiskHung
         expr: stepdown_broker_health{state="disk_hung"} == 1
@@ -398,7 +398,7 @@ groups:
         annotations:
           summary: "A log directory of {{ $labels.instance }} does not respond"
           description: Other brokers take over if they can. `stepdown cluster` names the directory.
-          runbook: docs/operating/health.md#a-disk-hangs
+          runbook: docs/operating/broker-runbooks.md#a-disk-hangs
 
       - alert: StepdownBrokerIsolated
         expr: stepdown_broker_health{state="isolated"} == 1
@@ -407,7 +407,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is cut off from other brokers"
           description: "`stepdown cluster` lists the brokers concerned."
-          runbook: docs/operating/health.md#a-broker-is-isolated
+          runbook: docs/operating/broker-runbooks.md#a-broker-is-isolated
 
       - alert: StepdownBrokersUnreachable
         expr: stepdown_unreachable_brokers > 0
@@ -416,7 +416,7 @@ groups:
         annotations:
           summary: "{{ $value }} registered brokers do not respond to {{ $labels.instance }}"
           description: Check the network and the credentials of the inter-broker listener.
-          runbook: docs/operating/health.md#a-link-is-broken
+          runbook: docs/operating/broker-runbooks.md#a-link-is-broken
 
       - alert: StepdownDiskFull
         expr: stepdown_broker_health{state="disk_full"} == 1
@@ -425,7 +425,7 @@ groups:
         annotations:
           summary: "A log directory of {{ $labels.instance }} is full"
           description: The broker accepts no records. Lower retention.ms of the largest topics, or enlarge the volume.
-          runbook: docs/operating/troubleshooting.md#a-disk-is-full
+          runbook: docs/operating/broker-runbooks.md#a-disk-is-full
 
       - alert: StepdownDiskFailed
         expr: stepdown_broker_health{state="disk_failed"} == 1
@@ -434,7 +434,7 @@ groups:
         annotations:
           summary: "A log directory or log of {{ $labels.instance }} has failed"
           description: Its replicas are offline until the broker restarts. `stepdown cluster` names the directory.
-          runbook: docs/operating/troubleshooting.md#a-disk-has-failed
+          runbook: docs/operating/broker-runbooks.md#a-disk-has-failed
 
       - alert: StepdownDiskSlow
         expr: stepdown_broker_health{state="disk_slow"} == 1
@@ -443,7 +443,7 @@ groups:
         annotations:
           summary: "A log directory of {{ $labels.instance }} is slow"
           description: The broker keeps serving, but latency may rise.
-          runbook: docs/operating/health.md#a-disk-is-slow
+          runbook: docs/operating/broker-runbooks.md#a-disk-is-slow
 
       - alert: StepdownOfflineReplicas
         expr: stepdown_offline_replicas > 0
@@ -452,7 +452,7 @@ groups:
         annotations:
           summary: "{{ $value }} replicas on {{ $labels.instance }} are offline after a disk failure"
           description: Their partitions have one replica fewer. Replace the disk.
-          runbook: docs/operating/troubleshooting.md#a-disk-has-failed
+          runbook: docs/operating/broker-runbooks.md#a-disk-has-failed
 
       - alert: StepdownDiskFillsUp
         expr: >-
@@ -463,7 +463,7 @@ groups:
         annotations:
           summary: "{{ $labels.dir }} on {{ $labels.instance }} will be full within a day"
           description: Lower retention.ms or retention.bytes of the largest topics, or move partitions away.
-          runbook: docs/operating/troubleshooting.md#a-disk-is-full
+          runbook: docs/operating/broker-runbooks.md#a-disk-is-full
 
       - alert: StepdownDiskAlmostFull
         expr: stepdown_log_dir_free_bytes / stepdown_log_dir_size_bytes < 0.05
@@ -472,7 +472,7 @@ groups:
         annotations:
           summary: "{{ $labels.dir }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} left"
           description: A full disk rejects writes and stops replication. Lower retention.ms of the largest topics.
-          runbook: docs/operating/troubleshooting.md#a-disk-is-full
+          runbook: docs/operating/broker-runbooks.md#a-disk-is-full
 
       - alert: StepdownGroupFallsBehind
         expr: >-
@@ -484,7 +484,7 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} is falling behind on {{ $labels.topic }}"
           description: Its consumers are slow or down. `stepdown groups describe` shows which.
-          runbook: docs/operating/troubleshooting.md#a-consumer-group-falls-behind
+          runbook: docs/operating/broker-runbooks.md#a-consumer-group-falls-behind
 
       - alert: StepdownTransactionHangs
         expr: stepdown_stable_offset_stalled_seconds > 1200
@@ -493,4 +493,4 @@ groups:
         annotations:
           summary: "An open transaction on {{ $labels.instance }} has blocked consumers for 20 minutes"
           description: That exceeds the default transaction.max.timeout.ms. It also blocks compaction.
-          runbook: docs/operating/transactions.md#a-transaction-does-not-end
+          runbook: docs/operating/broker-runbooks.md#a-transaction-does-not-end

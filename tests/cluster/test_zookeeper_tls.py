@@ -8,13 +8,14 @@ import subprocess
 import unittest
 
 import cluster as c
+import manual_page
 from certificates import Authority
 from harness import ClusterCase, Load
 from stock_kafka import JVM
 from zk_client import ZooKeeperClient, ZooKeeperError
 
 SERVERS = (1, 2, 3)
-PAGE = (c.ROOT / "docs/operating/zookeeper.md").read_text()
+PAGE = manual_page.read("operating/zookeeper.md")
 FILES = c.ROOT / "units/ansible/roles/stepdown_cluster/files"
 CLASSPATH = re.search(r"CLASSPATH=(.*)", (FILES / "zookeeper.service").read_text())[1]
 

@@ -1,19 +1,19 @@
-"""What docs/operating/waiting.md and reboots.md promise for systemd. Each class is mixed into a WaitingHosts, once for
+"""What the pages in PAGES promise for systemd. Each class is mixed into a WaitingHosts, once for
 Stepdown's broker and once for Apache Kafka."""
 
 import json
 import re
 import time
 
-import cluster as c
+import manual_page
 from stock_kafka import in_parallel
 from waiting_hosts import BUDGET_S, DEADLINE_S, SIDECAR, TIMEOUT_STOP_S
 
-PAGES = [c.ROOT / "docs/operating" / name for name in ("waiting.md", "reboots.md", "../reference/causes.md")]
+PAGES = ("operating/restart.md", "operating/stop-runbooks.md", "operating/maintenance.md", "reference/causes.md")
 
 
 def from_page(pattern):
-    return re.search(pattern, "".join(page.read_text() for page in PAGES), re.M | re.S)[1]
+    return re.search(pattern, "".join(map(manual_page.read, PAGES)), re.M | re.S)[1]
 
 
 def advice(message):
@@ -210,7 +210,7 @@ class Operator:
         self.assert_protected(1)
 
     def test_an_interrupted_restart_gives_up_its_place(self):
-        command = from_page(r"^(stepdown drain [^\n]*) && systemctl restart kafka$")
+        command = from_page(r"^# (stepdown drain [^\n]*) && systemctl restart kafka$")
         self.lose_broker(3)
         self.addCleanup(self.sh, 1, "systemctl stop play; systemctl reset-failed play", check=False)
         self.sh(1, f"systemd-run --unit=play {command}")
@@ -341,7 +341,7 @@ class Reboot:
         self.assertAlmostEqual(self.assert_unprotected(1)["seconds"], 40, delta=12)
 
     def test_the_command_before_a_reboot_fails_if_its_deadline_expires(self):
-        command = from_page(r"^(stepdown drain [^\n]*) && systemctl reboot$")
+        command = from_page(r"^# (stepdown drain [^\n]*) && systemctl reboot$")
         self.lose_broker(3)
         self.addCleanup(self.sh, 1, "stepdown drain --undo")
         r = self.cluster.exec(1, *command.split(), "--deadline", "10s", check=False)

@@ -4,8 +4,11 @@ import functools
 import re
 from pathlib import Path
 
+from manual_page import unindent
+
 ROOT = Path(__file__).resolve().parents[2]
 FOLDERS = (".ci", "broker", "docs", "hooks", "manifests", "sidecar", "tests", "units")
+MOVED = "# This page has moved\n"
 BLOCK = re.compile(r"(?ms)^```(\w*)\n(.*?)^```")
 
 
@@ -21,7 +24,12 @@ def sources():
 
 
 def pages():
-    return {name: text for name, text in sources().items() if name.endswith(".md")}
+    return {name: unindent(text) for name, text in sources().items() if name.endswith(".md")}
+
+
+def manual():
+    """The pages under docs, without those that only forward a released address."""
+    return {name: text for name, text in pages().items() if name.startswith("docs/") and not text.startswith(MOVED)}
 
 
 def blocks(text, language):
@@ -29,4 +37,9 @@ def blocks(text, language):
 
 
 def prose(text):
-    return BLOCK.sub("", text)
+    return BLOCK.sub("", unindent(text))
+
+
+def anchor(heading):
+    """As GitHub makes it."""
+    return re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")

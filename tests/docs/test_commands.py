@@ -33,7 +33,9 @@ def run(command, cwd=ROOT):
 
 
 def scripts(text):
-    return blocks(text, "sh") + [re.sub(r"(?m)^[$#] ", "", block) for block in blocks(text, "console")]
+    """The blocks of commands. In a console block, a line is output unless it has a prompt or continues a command."""
+    typed = re.compile(r"(?m)^[$#] ((?:.*(?:\\|\||&&)\n)*.*\n)")
+    return blocks(text, "sh") + ["".join(typed.findall(block)) for block in blocks(text, "console")]
 
 
 @functools.cache
@@ -66,8 +68,7 @@ class Syntax(unittest.TestCase):
 
     def test_subcommands_and_flags_exist(self):
         checked = 0
-        for name in [*pages(), "docs/monitoring/alerts.yaml"]:
-            text = sources()[name]
+        for name, text in (pages() | {"alerts": sources()["docs/monitoring/alerts.yaml"]}).items():
             inline = re.findall(r"`([^`]+)`", prose(text)) + re.findall(r"(?m)^    (stepdown .*)", text)
             for snippet in scripts(text) + blocks(text, "") + inline:
                 unquoted = re.sub(r"""'[^']*'|"(?!\$\()[^"\n]*"|\\\n""", " ", snippet)

@@ -3,18 +3,16 @@
 import re
 import unittest
 
-from pages import FOLDERS, ROOT, pages, prose, sources
+from pages import FOLDERS, ROOT, anchor, manual, pages, prose, sources
 
 
 def resolves(base, target):
-    name, _, anchor = target.partition("#")
+    name, _, fragment = target.partition("#")
     path = base / name
-    if re.search(r"decisions/\d{4}$", name):
-        return any(path.parent.glob(f"{path.name}-*.md"))
-    if not anchor or not path.exists():
+    if not fragment or not path.exists():
         return path.exists()
-    headings = re.findall(r"(?m)^#+ (.*)$", prose(path.read_text(encoding="utf-8")))
-    return anchor in {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
+    text = prose(path.read_text(encoding="utf-8"))
+    return fragment in {*map(anchor, re.findall(r"(?m)^#+ (.*)$", text)), *re.findall(r'<a id="(.*?)">', text)}
 
 
 def find(pattern, files):
@@ -29,7 +27,7 @@ class References(unittest.TestCase):
         self.assertEqual([f"{name}: {target}" for name, target in references if not valid(name, target)], [])
 
     def test_missing_files_and_anchors_are_detected(self):
-        self.assertTrue(resolves(ROOT, "README.md#limits"))
+        self.assertTrue(resolves(ROOT, "README.md#status-and-limits"))
         self.assertFalse(resolves(ROOT, "README.md#missing"))
         self.assertFalse(resolves(ROOT, "missing.md"))
 
@@ -41,24 +39,43 @@ class References(unittest.TestCase):
         self.assert_all(find(r"\]\((?!https?:)([^)]+)\)", pages()), valid)
 
     def test_links_stay_within_the_installed_manual(self):
-        manual = ROOT / "docs"
+        docs = ROOT / "docs"
         lists = re.findall(r"exclude_\w+: \[(.*?)\]", sources()["docs/meson.build"])
         excluded = re.findall(r"'(.*?)'", " ".join(lists))
         self.assertIn("man", excluded)
 
         def is_installed(name, link):
             target = ((ROOT / name).parent / link.partition("#")[0]).resolve()
-            return target.is_relative_to(manual) and not any(target.is_relative_to(manual / x) for x in excluded)
+            return target.is_relative_to(docs) and not any(target.is_relative_to(docs / x) for x in excluded)
 
         links = find(r"\]\((?!https?:)([^)]+)\)", {n: text for n, text in pages().items() if n.startswith("docs/")})
         self.assert_all(links, is_installed)
 
-    def test_the_indexes_list_every_page(self):
-        manual, decisions = "docs/README.md", "docs/internals/decisions/README.md"
-        listed = [(decisions if "decisions/0" in name else manual, name)
-                  for name in pages() if name.startswith("docs/") and name != manual]
-        self.assert_all(listed,
-                        lambda index, name: f"({name.removeprefix(index.removesuffix('README.md'))})" in pages()[index])
+    def test_the_index_lists_every_page(self):
+        index = "docs/README.md"
+        self.assert_all([(index, name.removeprefix("docs/")) for name in manual() if name != index],
+                        lambda _, name: f"({name})" in pages()[index])
+
+    def test_released_addresses_still_lead_somewhere(self):
+        released = find(r"(?m)^docs/.*", {"released": sources()["tests/docs/released_addresses.txt"]})
+        self.assert_all(released, lambda _, address: resolves(ROOT, address))
+
+    def test_nothing_current_cites_a_page_that_has_moved(self):
+        moved = [name.removeprefix("docs/") for name in pages() if name.startswith("docs/") and name not in manual()]
+        self.assertTrue(moved)
+        current = {name: text for name, text in sources().items() if not name.endswith("released_addresses.txt")}
+        self.assertEqual(find("|".join(map(re.escape, moved)), current), [])
+
+    def test_each_alert_links_to_a_runbook_that_names_it_and_has_steps(self):
+        def is_runbook(_, link):
+            alert, page, fragment = link
+            sections = re.findall(r"(?ms)^## (.*?)\n(.*?)(?=^## |\Z)", prose(pages()[page]))
+            body = {anchor(heading): body for heading, body in sections}.get(fragment, "")
+            return re.match(rf"\nAlerts?: [^.]*`{alert}`", body) and re.search(r"(?m)^2\. ", body)
+
+        rules = {name: text for name, text in sources().items() if name.endswith("/alerts.yaml")}
+        self.assertEqual(len(rules), 2)
+        self.assert_all(find(r"(?s)alert: (\w+).*?runbook: (\S+?)#(\S+)", rules), is_runbook)
 
     def test_documentation_paths_in_any_file_exist(self):
         # Meson test names look like paths.

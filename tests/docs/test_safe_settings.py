@@ -33,7 +33,7 @@ class SafeSettings(unittest.TestCase):
             self.assert_recommended(yaml.safe_load(example), *keys)
 
     def test_the_installation_guide(self):
-        broker, sidecar = re.findall(r"(?s)<<END\n(.*?)END", sources()["docs/operating/install.md"])
+        broker, sidecar = re.findall(r"(?s)cat >/\S+ <<END\n(.*?)END", sources()["docs/operating/production.md"])
         self.assert_recommended(yaml.safe_load(broker), TIMEOUT, *TOPICS)
         self.assert_recommended(yaml.safe_load(sidecar), *STOPS)
 

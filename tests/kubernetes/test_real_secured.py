@@ -1,4 +1,4 @@
-"""The three commands of docs/operating/production.md on three nodes, where no NetworkPolicy is enforced."""
+"""The three commands of docs/operating/kubernetes.md on three nodes, where no NetworkPolicy is enforced."""
 
 import json
 import unittest
@@ -28,7 +28,7 @@ class Secured(ReleaseCase):
 
     def setUp(self):
         super().setUp()
-        self.values = yaml.safe_load(first_block("production.md", "yaml")) | COMMON | OWN_ZOOKEEPER
+        self.values = yaml.safe_load(first_block("kubernetes.md", "yaml")) | COMMON | OWN_ZOOKEEPER
         self.save_values()
         (self.client.dir / "manifests").symlink_to(c.ROOT / "manifests")
 

@@ -18,7 +18,7 @@ tests:
             exp_annotations:
               summary: a has no controller
               description: Elections and drains are unavailable. Check ZooKeeper.
-              runbook: docs/operating/troubleshooting.md#zookeeper-is-down
+              runbook: docs/operating/broker-runbooks.md#zookeeper-is-down
       - {eval_time: 7m, alertname: StepdownTwoControllers, exp_alerts: []}
 
   - name: the drain slot is held by one broker for hours, or by one after the other
@@ -37,7 +37,7 @@ tests:
             exp_annotations:
               summary: A broker of stuck is not releasing the drain slot
               description: Other drains are blocked. `stepdown cluster` shows the holder.
-              runbook: docs/operating/troubleshooting.md#another-broker-holds-the-drain-slot
+              runbook: docs/operating/stop-runbooks.md#the-drain-slot-is-not-released
 
   - name: a sidecar reports an unprotected stop after a reboot
     interval: 1m
@@ -52,7 +52,7 @@ tests:
             exp_annotations:
               summary: The broker beside b1:9645 stopped without protection
               description: The field `unprotected` in last-stop.json on that host gives the reason.
-              runbook: docs/operating/troubleshooting.md#a-stop-was-unprotected
+              runbook: docs/operating/stop-runbooks.md#a-stop-was-unprotected
       - {eval_time: 70m, alertname: StepdownStoppedUnprotected, exp_alerts: []}
 
   - name: a leader change is forced
@@ -68,7 +68,7 @@ tests:
             exp_annotations:
               summary: The controller on b1:9644 moved leadership to a replica that had not caught up
               description: Records written with acks=0 or acks=1 may be lost. See the event leader-transfer-forced.
-              runbook: docs/operating/clients.md#no-record-is-lost
+              runbook: docs/operating/broker-runbooks.md#a-leader-change-was-forced
       - {eval_time: 30m, alertname: StepdownLeaderChangeForced, exp_alerts: []}
 
   - name: a drain ends with leaders left
@@ -85,7 +85,7 @@ tests:
             exp_annotations:
               summary: A drain on b1:9645 ended as incomplete
               description: The broker still led partitions. See last-stop.json on that host.
-              runbook: docs/operating/troubleshooting.md#verdicts
+              runbook: docs/operating/stop-runbooks.md#a-stop-was-unprotected
       - {eval_time: 30m, alertname: StepdownDrainIncomplete, exp_alerts: []}
 
   - name: lag grows across a coordinator move, is steady, or belongs to an abandoned group
@@ -106,7 +106,7 @@ tests:
             exp_annotations:
               summary: Group slow is falling behind on t
               description: Its consumers are slow or down. `stepdown groups describe` shows which.
-              runbook: docs/operating/troubleshooting.md#a-consumer-group-falls-behind
+              runbook: docs/operating/broker-runbooks.md#a-consumer-group-falls-behind
 
   - name: a Kafka node stays down, while one sidecar alone cannot read the cluster or reach a node
     interval: 1m
@@ -127,7 +127,7 @@ tests:
             exp_annotations:
               summary: Node 3 of a has been down for 10 minutes
               description: Stops of other nodes wait for it if a partition or the quorum needs it.
-              runbook: docs/operating/monitoring.md#kafkas-alerts
+              runbook: docs/operating/kafka-runbooks.md#a-node-is-down
 
   - name: a moving queue raises no alert, and a blocked stop does
     interval: 1m
@@ -146,7 +146,7 @@ tests:
             exp_annotations:
               summary: A stop on b1:9645 is blocked, and nothing ahead of it makes progress
               description: The broker keeps serving. `stepdown drain --status` on that host names the cause and the way out.
-              runbook: docs/operating/waiting.md#a-stop-is-blocked
+              runbook: docs/operating/stop-runbooks.md#a-stop-waits
 
   - name: a forecast fits the deadline, exceeds it, or is stalled
     interval: 1m
@@ -163,7 +163,7 @@ tests:
             exp_annotations:
               summary: The stop on b1:9645 will reach its deadline before it is safe
               description: Another broker is catching up too slowly. `stepdown drain --status` on that host names it.
-              runbook: docs/operating/maintenance.md#when-the-forecast-exceeds-the-deadline
+              runbook: docs/operating/stop-runbooks.md#a-stop-will-reach-its-deadline
       - {eval_time: 12m, alertname: StepdownWaitOutlastsDeadline, exp_alerts: []}
       - {eval_time: 18m, alertname: StepdownWaitOutlastsDeadline, exp_alerts: *outlasts}
 
@@ -181,7 +181,7 @@ tests:
             exp_annotations:
               summary: No replica of the gate kafka/stepdown-gate is ready
               description: The stops of Kafka's pods fail, or go ahead unchecked. Repair the gate's pods, or set mode=warn.
-              runbook: docs/operating/kubernetes-gate.md#if-the-gate-is-down
+              runbook: docs/operating/stop-runbooks.md#the-gate-is-down
       - {eval_time: 20m, alertname: StepdownGateDown, exp_alerts: *gate-down}
 
   - name: one broker crashes twice with a restart of its sidecar in between, and another crashes once
@@ -198,7 +198,7 @@ tests:
             exp_annotations:
               summary: The broker beside b1:9645 has crashed more than once within an hour
               description: Each crash can lose records written with acks=1. Check its log, and the kernel's for a lack of memory.
-              runbook: docs/operating/crashes.md#when-a-broker-crashes
+              runbook: docs/operating/broker-runbooks.md#a-broker-crashes
       - {eval_time: 75m, alertname: StepdownBrokerCrashesRepeatedly, exp_alerts: []}
 
   - name: one broker is unwatched until its repair, and another only during a long restart
@@ -214,7 +214,7 @@ tests:
             exp_annotations:
               summary: The sidecar on b1:9645 would not notice a crash of its broker
               description: A failover would wait for the session timeout. Check that the broker runs, as the same user as the sidecar.
-              runbook: docs/operating/crashes.md#when-a-broker-crashes
+              runbook: docs/operating/broker-runbooks.md#a-broker-crashes
       - {eval_time: 45m, alertname: StepdownBrokerUnwatched, exp_alerts: []}
 
   - name: a certificate enters its last two weeks, and is renewed
@@ -231,5 +231,5 @@ tests:
             exp_annotations:
               summary: The certificate of listener SSL on b1:9644 expires within two weeks
               description: Renew it. If you have, the broker's event tls-reload-failed shows why it keeps the old one.
-              runbook: docs/operating/security.md#certificates
+              runbook: docs/operating/broker-runbooks.md#a-certificate-expires
       - {eval_time: 25m, alertname: StepdownCertificateExpires, exp_alerts: []}

@@ -111,7 +111,7 @@ def function_name(source, brace):
 
 def check_layering(source):
     if source.is_c and source.module is None:
-        yield 1, "add this folder to the table in docs/internals/modules.md"
+        yield 1, "add this folder to the table in docs/internals/architecture.md"
     allowed = MAY_INCLUDE.get(source.module)
     if allowed is None:  # tests may look into everything
         return

@@ -1,4 +1,4 @@
-"""The table of docs/internals/modules.md.
+"""The table of docs/internals/architecture.md.
 
     modules.py BUILD_DIR    check that no object file uses a symbol of a module that is listed below its own
 
@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGE = ROOT / "docs/internals/modules.md"
+PAGE = ROOT / "docs/internals/architecture.md"
 
 
 def read_table():

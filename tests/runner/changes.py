@@ -151,12 +151,12 @@ COVERAGE = {
     "README.md demo tests/demo/*": cluster("readme"),
     "README.md docs/quickstart.md tests/support/quickstart.py": cluster("dev"),
     "tests/demo/*": ["demos", "end-to-end-rest/systemd-test_demo"],
-    "docs/operating/waiting.md": ["end-to-end-rest/systemd-test_waiting"],
-    "docs/operating/reboots.md": ["end-to-end-rest/systemd-test_waiting"],
+    "docs/operating/restart.md docs/operating/stop-runbooks.md docs/operating/maintenance.md docs/reference/causes.md":
+        ["end-to-end-rest/systemd-test_waiting"],
     "sidecar/core/wait* sidecar/core/request* sidecar/cli/drain/drain_session*": jobs("systemd", "waiting"),
     "docs/operating/zookeeper.md": ["end-to-end-rest/cluster-test_zookeeper_tls"],
     "docs/man/*": unit("cli/reference"),
-    "docs/operating/*": jobs("systemd", "installed") + jobs("kubernetes", "manifests"),
+    "docs/operating/* docs/reference/kafka-sidecar.md": jobs("systemd", "installed") + jobs("kubernetes", "manifests"),
     "tests/lint/* tests/runner/* check .clang-* ruff.toml": ["clang-tidy", *unit("runner/*")],
     "tests/unit/zk/*": unit("controller/*"),
     "tests/unit/group/*": ["sim", *unit("fuzz/group")],
@@ -169,7 +169,7 @@ COVERAGE = {
     "tests/faults/*": ["faults"],
     "tests/kafka/cross tests/kafka/kafka_rig.py": jobs("kafka-all", "crossings"),
     "tests/soak/*": ["soak-short", "kafka-all/test_long_run", "end-to-end-rest/soak-short-test_soak"],
-    "tests/docs/*": ["docs"],
+    "tests/docs/* units/release/notes": ["docs"],
     "tests/upgrade/*": ["upgrade"],
 }
 

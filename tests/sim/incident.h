@@ -11,7 +11,7 @@
  * The judge requires both directions:
  *
  * - Commands that restore service without Stepdown do so with it, in bounded time, unless a stop is in one of
- *   the waits that docs/operating/waiting.md leaves to a person.
+ *   the waits that docs/operating/stop-runbooks.md leaves to a person.
  * - No stop causes an outage that waiting would have avoided, puts committed records at risk, or overlaps
  *   with another node's turn.
  * - No exit starts an outage in a cluster that had none, or ends a working quorum, apart from renewed

@@ -256,7 +256,7 @@ static bool lacks_exit(int32_t id)
         return has_expired && incident.has_gate;
 }
 
-/* The table of waits in docs/operating/waiting.md. */
+/* The tables of waits in docs/operating/stop-runbooks.md and docs/reference/causes.md. */
 static bool is_for_a_person(int32_t id)
 {
         /* The restart of a hung node that its peers have fenced never needs a person. */

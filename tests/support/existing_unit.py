@@ -1,11 +1,12 @@
 """A host whose broker has a unit of its own, as another user, that knows nothing of us; and what our drop-in makes of it.
 
-Mixed into a HostsCase. The operator's steps are those of docs/operating/other-brokers.md, as they stand there.
+Mixed into a HostsCase. The operator's steps are those of docs/reference/kafka-sidecar.md, as they stand there.
 """
 
 import re
 
 import cluster as c
+import manual_page
 from hosts_case import BROKER, SIDECAR
 
 UNIT = """[Unit]
@@ -21,8 +22,8 @@ StateDirectory=kafka
 
 
 def commands(heading):
-    """The blocks of commands in a section of a page in docs/operating, and in its subsections."""
-    pages = (page.read_text(encoding="utf-8") for page in (c.ROOT / "docs" / "operating").glob("*.md"))
+    """The blocks of commands in a section of a page of the manual, and in its subsections."""
+    pages = (manual_page.read(page) for page in manual_page.DOCS.glob("*/*.md"))
     (text,) = (page for page in pages if f"# {heading}\n" in page)
     # A comment in a block is no heading.
     text = re.sub(r"(?ms)^```.*?^```", lambda m: m.group().replace("\n#", "\n\0"), text)
@@ -32,7 +33,7 @@ def commands(heading):
 
 
 def first_block(page, language):
-    text = (c.ROOT / "docs" / "operating" / page).read_text(encoding="utf-8")
+    text = manual_page.read(f"operating/{page}")
     return re.search(rf"(?s)```{language}\n(.*?)```", text)[1]
 
 

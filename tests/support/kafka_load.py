@@ -14,7 +14,7 @@ def current_librdkafka():
 
 class KafkaLoad(Load):
     """Stale metadata can leave librdkafka 2.0.2 at a former leader indefinitely, and only a Stepdown broker resets
-    such a client (docs/internals/decisions/0013). Later versions recognize stale metadata by its leader epoch."""
+    such a client (docs/internals/remedies.md). Later versions recognize stale metadata by its leader epoch."""
 
     def __init__(self, *args, **options):
         super().__init__(*args, env=current_librdkafka(), **options)

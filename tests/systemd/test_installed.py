@@ -116,10 +116,10 @@ class Operations(HostsCase):
         self.assertEqual(set(self.doctors_warnings(1)), {"racks", "admin_token", "alerts", *unsecured})
         for i in self.cluster.ids:
             self.sh(i, "mkdir -p /root && echo a-secret >/root/admin.token", check=True)
-        self.run_sections("Stop, restart, reboot", "Complete the hosts' configuration", "Manual upgrade")
+        self.run_sections("Restart one broker", "Complete the hosts' configuration", "Manual upgrade")
         for i in self.cluster.ids:
             self.assertEqual(set(self.doctors_warnings(i)), unsecured)
-        self.run_sections("Runbooks")
+        self.run_sections("Runbooks for stops", "Runbooks for Stepdown brokers")
 
     def test_the_packages_named_hold_every_library(self):
         text = (c.ROOT / "docs" / "operating" / "install.md").read_text(encoding="utf-8")

@@ -12,7 +12,7 @@ from host_cluster import HOSTS, run
 from hosts_case import BROKER, HostsCase
 
 MANUAL = (c.ROOT / "docs/operating/recovery.md").read_text()
-COLLECT, PREVIEW = map(textwrap.dedent, re.findall(r"(?ms)^   ```sh\n(.*?)^   ```", MANUAL))
+COLLECT, PREVIEW = map(textwrap.dedent, re.findall(r"(?ms)^    ```sh\n(.*?)^    ```", MANUAL))
 
 
 class Restore(HostsCase):

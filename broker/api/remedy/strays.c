@@ -1,5 +1,5 @@
 /* The remedies for a client that keeps a partition at a broker which does not lead it. See
- * docs/internals/decisions/0013. */
+ * docs/internals/remedies.md#stuck-clients-receive-no-leader-once. */
 #include "api/remedy/remedy.h"
 #include "base/clock.h"
 

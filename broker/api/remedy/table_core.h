@@ -4,7 +4,7 @@
  * Applications rename their libraries, so a response that Kafka can also send is withheld only from the
  * clients that it is known to harm. Any other needs a positive identification, unless it is harmless however
  * late a client applies it.
- * docs/internals/decisions/0024 has the rule for keeping one, and what each gains. */
+ * docs/internals/remedies.md has the rule for keeping one, and what each gains. */
 #pragma once
 
 #include "api/remedy/client_library_core.h"

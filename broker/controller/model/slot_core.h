@@ -8,10 +8,10 @@
  *
  * A drain belongs to a process: if the same one registers again, DOWN returns to DRAINING.
  *
- * One broker at a time, with two exceptions (docs/internals/decisions). In a stop of the whole cluster, asked
- * for as such or recognised because every broker asks within SHUTDOWN_WINDOW_MS, nobody waits. And who is
- * stopped by a signal, and cannot wait for ever, gets it beside its holder, to hand over what it leads; it is
- * told who was first, and ends when that one is back, or when it must.
+ * One broker at a time, with two exceptions (docs/internals/controller.md). In a stop of the whole cluster,
+ * asked for as such or recognised because every broker asks within SHUTDOWN_WINDOW_MS, nobody waits. And who
+ * is stopped by a signal, and cannot wait for ever, gets it beside its holder, to hand over what it leads; it
+ * is told who was first, and ends when that one is back, or when it must.
  *
  * Brokers of one rack, if that is enabled, and leaving brokers also share it: see ruling_may_join(). So do
  * the brokers of a host that goes down.

@@ -1,4 +1,4 @@
-# Adds the sidecar to an existing Apache Kafka StatefulSet; see docs/operating/kafka-statefulset.md.
+# Adds the sidecar to an existing Apache Kafka StatefulSet; see docs/operating/kubernetes-gate.md.
 # Needs Kubernetes 1.29.
 # Label the StatefulSet and its headless Service with stepdown/kafka=true.
 apiVersion: kustomize.config.k8s.io/v1alpha1

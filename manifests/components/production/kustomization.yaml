@@ -1,4 +1,4 @@
-# The session timeout and the memory limit of `helm install`; see docs/operating/production.md.
+# The session timeout and the memory limit of `helm install`; see docs/operating/kubernetes.md.
 # They are not in the base, because an existing cluster may depend on a longer timeout or on more memory.
 # These variables take precedence over broker.yaml.
 apiVersion: kustomize.config.k8s.io/v1alpha1

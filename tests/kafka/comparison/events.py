@@ -8,7 +8,7 @@ from .shapes import PROPERTIES, UNIT
 from .twin import PROMPT_S
 
 EVENTS = {}
-# docs/operating/waiting.md allows about a minute if the cluster's state is unknown, which never counts as safe.
+# docs/reference/causes.md allows about a minute if the cluster's state is unknown, which never counts as safe.
 UNKNOWN_S = 60 + 2 * PROMPT_S
 
 
