@@ -29,13 +29,22 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: tests/support/setup packages release
+      - run: mkdir -p build && units/release/notes "${GITHUB_REF_NAME#v}" >build/notes.md
+      - run: mkdocs build -f tests/docs/site/mkdocs.yml
       - run: units/release/build build/release
       - uses: actions/upload-artifact@v4
         with:
           name: release
           path: build/release
+      - uses: actions/upload-artifact@v4
+        with:
+          name: notes
+          path: build/notes.md
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: build/site
 
-  # Only this job has credentials, and it runs nothing that the build has downloaded.
+  # Only the remaining jobs have credentials, and they run nothing that the build has downloaded.
   publish:
     needs: build
     runs-on: ubuntu-24.04
@@ -46,6 +55,10 @@ jobs:
       - uses: actions/download-artifact@v4
         with:
           name: release
+      - uses: actions/download-artifact@v4
+        with:
+          name: notes
+          path: ${{ runner.temp }}
       - run: sha256sum --check SHA256SUMS
       - name: Push the images, if the repository names a registry
         if: vars.REGISTRY != ''
@@ -64,4 +77,18 @@ jobs:
           buildah manifest push --all --format v2s2 dev "docker://$REGISTRY/stepdown-dev:$version"
       - env:
           GH_TOKEN: ${{ github.token }}
-        run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --generate-notes ./*
+        run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --notes-file "$RUNNER_TEMP/notes.md" ./*
+
+  site:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deployment.outputs.page_url }}
+    steps:
+      - id: deployment
+        uses: actions/deploy-pages@v4
