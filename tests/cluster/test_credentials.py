@@ -103,6 +103,33 @@ class Credentials(unittest.TestCase):
         previous.rename(self.dir / "cluster/ca.crt")
         self.assertTrue(self.verifies("hosts/b1"))
 
+    def subject(self):
+        command = ["openssl", "x509", "-noout", "-subject", "-in", self.dir / "cluster/ca.crt"]
+        return subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+    def test_each_ca_has_a_name_of_its_own(self):
+        self.write("--hosts", "b1")
+        first = self.subject()
+        shutil.rmtree(self.dir)
+        self.write("--hosts", "b1")
+        self.assertNotEqual(self.subject(), first)
+
+    def test_the_key_of_an_earlier_release_keeps_the_plain_name(self):
+        self.dir.mkdir()
+        subprocess.run(["openssl", "genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-out",
+                        self.dir / "ca.key"], check=True)
+        self.write("--hosts", "b1")
+        self.assertRegex(self.subject(), "= ?Stepdown cluster CA$")
+
+    def test_hosts_of_earlier_runs_are_renewed_or_named(self):
+        self.write("--hosts", "z1,retired", days=-400)
+        (self.dir / "hosts/retired/tls.key").write_text("")
+        self.assertEqual(self.write("--hosts", "b1"), ["hosts/b1", "hosts/z1"])
+        self.assertTrue(self.verifies("hosts/z1", "-verify_hostname", "z1"))
+        r = self.run_command("--hosts", "b1")
+        self.assertEqual((r.returncode, r.stdout), (0, ""))
+        self.assertIn("hosts/retired was not renewed", r.stderr)
+
     def test_an_emptied_file_is_named_and_kept(self):
         self.write("--hosts", "b1")
         for name in ("hosts/b1/tls.key", "cluster/digest", "cluster/ca.crt"):

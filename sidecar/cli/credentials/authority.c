@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <gnutls/crypto.h>
 #include <limits.h>
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -15,6 +16,11 @@
 #define CLOCK_SKEW_S       3600
 #define PEM_MAX_BYTES      (1024 * 1024)
 #define COMMON_NAME_MAX    64
+
+/* ZooKeeper trusts only one certificate per subject (ZOOKEEPER-4992), so each CA has a name of its own. The
+ * name precedes the key in its file, because a certificate that is created again must keep it. A key without
+ * one has the plain name. */
+#define AUTHORITY_NAME "Stepdown cluster CA"
 
 static void certificate_freep(gnutls_x509_crt_t *c)
 {
@@ -77,7 +83,38 @@ static int store(int r, gnutls_datum_t pem, const char *path, bool is_secret, st
         return r < 0 ? reason_set(why, "cannot write %s: %s", path, strerror(-r)) : 1;
 }
 
-static int provide_key(const char *path, gnutls_x509_privkey_t *ret, struct reason *why)
+/* Returns GnuTLS's error codes. */
+static int prepend_name(gnutls_x509_privkey_t key, gnutls_datum_t *pem)
+{
+        unsigned char id[64];
+        size_t size = sizeof(AUTHORITY_NAME " 0123456789ab\n") + pem->size;
+        int r = gnutls_x509_privkey_get_key_id(key, 0, id, &(size_t){sizeof(id)});
+        char *text = r == 0 ? gnutls_malloc(size) : NULL;
+
+        if (text)
+                size = (size_t)snprintf(text, size, AUTHORITY_NAME " %02x%02x%02x%02x%02x%02x\n%.*s", id[0],
+                                        id[1], id[2], id[3], id[4], id[5], (int)pem->size, pem->data);
+        gnutls_free(pem->data);
+        *pem = (gnutls_datum_t){(unsigned char *)text, (unsigned)size};
+        return text ? 0 : r ?: GNUTLS_E_MEMORY_ERROR;
+}
+
+static int read_name(const char *key_path, char name[COMMON_NAME_MAX + 1], struct reason *why)
+{
+        cleanup_with(buf_donep) struct buf pem = {0};
+        int r = read_pem(key_path, &pem, why);
+        const char *text = r > 0 ? buf_cstr(&pem) : NULL;
+
+        if (!text)
+                return r < 0 ? r : reason_set(why, "cannot read %s", key_path);
+        if (strncmp(text, AUTHORITY_NAME, strlen(AUTHORITY_NAME)) != 0)
+                text = AUTHORITY_NAME;
+        (void)snprintf(name, COMMON_NAME_MAX + 1, "%.*s",
+                       (int)MIN(strcspn(text, "\r\n"), (size_t)COMMON_NAME_MAX), text);
+        return 0;
+}
+
+static int provide_key(const char *path, bool is_authority, gnutls_x509_privkey_t *ret, struct reason *why)
 {
         gnutls_datum_t pem = {0};
         int r = load_key(path, ret, why);
@@ -90,6 +127,8 @@ static int provide_key(const char *path, gnutls_x509_privkey_t *ret, struct reas
                                                     GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1), 0);
         /* Java, and so ZooKeeper, reads only PKCS #8. */
         r = r ?: gnutls_x509_privkey_export2_pkcs8(*ret, GNUTLS_X509_FMT_PEM, NULL, GNUTLS_PKCS_PLAIN, &pem);
+        if (r == 0 && is_authority)
+                r = prepend_name(*ret, &pem);
         return store(r, pem, path, true, why);
 }
 
@@ -218,7 +257,7 @@ int authority_provide(const struct authority *ca, const char *dir, char *const *
 
         (void)snprintf(path, sizeof(path), "%s/tls.crt", dir);
         (void)snprintf(key_path, sizeof(key_path), "%s/tls.key", dir);
-        if (load_certificate(path, &previous, why) < 0 || provide_key(key_path, &key, why) < 0)
+        if (load_certificate(path, &previous, why) < 0 || provide_key(key_path, false, &key, why) < 0)
                 return -EINVAL;
         /* A running cluster may trust only the other CA. */
         if (previous && !gnutls_x509_crt_check_issuer(previous, ca->certificate))
@@ -233,14 +272,15 @@ int authority_open(struct authority *ca, struct reason *why)
         cleanup_with(certificate_freep) gnutls_x509_crt_t c = NULL;
         cleanup_with(key_freep) gnutls_x509_privkey_t key = NULL;
         gnutls_datum_t pem = {0};
+        char name[COMMON_NAME_MAX + 1];
         int r = load_certificate(ca->certificate_path, &ca->certificate, why);
 
         if (r != 0)
                 return MIN(r, 0);
         /* With an existing key, the new certificate is that of the same CA. */
-        if (provide_key(ca->key_path, &key, why) < 0)
+        if (provide_key(ca->key_path, true, &key, why) < 0 || read_name(ca->key_path, name, why) < 0)
                 return -EINVAL;
-        r = begin_certificate(key, "Stepdown cluster CA", time(NULL) + AUTHORITY_LIFE_S, &c);
+        r = begin_certificate(key, name, time(NULL) + AUTHORITY_LIFE_S, &c);
         r = r ?: gnutls_x509_crt_set_basic_constraints(c, true, 0);
         r = r ?: gnutls_x509_crt_set_key_usage(c, GNUTLS_KEY_KEY_CERT_SIGN | GNUTLS_KEY_CRL_SIGN);
         r = r ?: sign(c, c, key, &pem);

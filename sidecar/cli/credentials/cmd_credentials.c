@@ -1,6 +1,7 @@
 /* stepdown credentials: the CA, certificates and passwords of a cluster, in a directory. */
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <string.h>
 #include <sys/file.h>
 
@@ -35,6 +36,7 @@ struct job {
         char *hosts[HOSTS_MAX + 1]; /* ends with NULL */
         struct authority ca;
         json_t *written;
+        bool has_warned;
         struct reason why;
 };
 
@@ -109,6 +111,35 @@ static int provide_for_host(struct job *j, char *host)
                        ?: note(j, dir, authority_provide(&j->ca, dir, (char *[]){host, NULL}, &j->why));
 }
 
+static bool is_listed(const struct job *j, const char *host)
+{
+        for (char *const *listed = j->hosts; *listed; listed++)
+                if (strcmp(*listed, host) == 0)
+                        return true;
+        return false;
+}
+
+/* A host that an earlier run has added still needs its certificate. It may be retired, so its failure is only
+ * a warning. */
+static void renew_unlisted_hosts(struct job *j)
+{
+        glob_t found = {0};
+
+        if (glob("hosts/*/tls.crt", 0, NULL, &found) != 0)
+                return;
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+                char *host = found.gl_pathv[i] + strlen("hosts/");
+
+                *strchr(host, '/') = '\0';
+                if (is_listed(j, host) || !is_host(host, false) || provide_for_host(j, host) == 0)
+                        continue;
+                (void)fprintf(stderr, "stepdown credentials: warning: hosts/%s was not renewed: %s\n", host,
+                              j->why.text);
+                j->has_warned = true;
+        }
+        globfree(&found);
+}
+
 static int provide_for_namespace(struct job *j)
 {
         static const char *const around[SERVICE_NAMES][2] = {{"stepdown-bootstrap", ".svc"},
@@ -159,6 +190,8 @@ static int provide_all(struct job *j)
                 return r ?: provide_for_namespace(j);
         for (char **host = j->hosts; r == 0 && *host; host++)
                 r = provide_for_host(j, *host);
+        if (r == 0)
+                renew_unlisted_hosts(j);
         return r;
 }
 
@@ -198,7 +231,7 @@ static int run(const struct cli_verb *verb, int argc, char **argv)
                 return cli_fail(CLI_FAILED, verb->name, "in %s: %s", j.o.dir, j.why.text);
         if (j.o.json)
                 json_out_print(json_pack("{s:O}", "written", written));
-        else if (json_array_size(written) == 0)
+        else if (json_array_size(written) == 0 && !j.has_warned)
                 puts("All credentials are current.");
         return CLI_OK;
 }
