@@ -220,7 +220,7 @@ struct drain_request {
         bool force;        /* D4: do not wait until stopping it is safe; with a reason */
         bool overrule;     /* an operator set @force: it also ends the wait of the drain's other clients */
         bool cluster_stop; /* D8: all of the cluster is being stopped; nobody waits from here on */
-        bool may_decline; /* no stop follows @deadline_ms, so it forces no move */
+        bool may_decline;  /* no stop follows @deadline_ms, so it forces no move */
         enum stop_intent intent;
         struct host_stop host;
         int64_t abandoned; /* see struct stop_proof */

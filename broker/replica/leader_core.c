@@ -369,8 +369,8 @@ void leader_on_append(struct leader *l, int64_t leo, int64_t now_ms, struct lead
         l->leo = leo;
         self->leo = leo;
         maybe_advance_hw(l, now_ms, ret);
-        /* A producer that waits for one partition writes to the next only afterwards, and must not wait for the same
-         * follower in each of them. */
+        /* A producer that waits for one partition writes to the next only afterwards, and must not wait for
+         * the same follower in each of them. */
         if (has_absentee && now_ms - l->ticked_ms <= l->lag_max_ms)
                 remove_stuck(l, now_ms, ret);
 }

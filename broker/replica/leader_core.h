@@ -28,13 +28,13 @@ struct leader_replica { /* the leader itself has one, too */
         bool in_proposal; /* in the proposed ISR while one is in flight */
         bool draining;    /* at the time of its latest fetch */
         int64_t leo, last_fetch_leader_leo, last_fetch_ms, last_caught_up_ms;
-        int64_t confirmed_ms;   /* when it last fetched in this leader epoch */
+        int64_t confirmed_ms;    /* when it last fetched in this leader epoch */
         int64_t absent_since_ms; /* when it last fetched any partition, if that is long ago; else 0 */
-        int64_t log_start;      /* where its log begins, as it said last */
-        int64_t sent_from;      /* offset of the latest records that it was sent */
-        int64_t broker_epoch;   /* from its latest fetch, -1 unknown (KIP-903) */
-        int64_t proposed_epoch; /* what that was when the proposal in flight was made */
-        int64_t propose_at_ms;  /* refused by the controller, and not proposed again before */
+        int64_t log_start;       /* where its log begins, as it said last */
+        int64_t sent_from;       /* offset of the latest records that it was sent */
+        int64_t broker_epoch;    /* from its latest fetch, -1 unknown (KIP-903) */
+        int64_t proposed_epoch;  /* what that was when the proposal in flight was made */
+        int64_t propose_at_ms;   /* refused by the controller, and not proposed again before */
         struct sighting sighting;
         struct lap lap;
 };

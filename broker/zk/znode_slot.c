@@ -89,9 +89,11 @@ static int put_holder(const struct slot_holder *h, struct buf *out)
         r = r < 0 ? r : put_text(out, "state", state_names[h->state]);
         r = r < 0 ? r : put_number(out, "since_ms", h->since_ms);
         r = r < 0 ? r : put_number(out, "expires_ms", h->expires_ms);
-        r = r < 0 ? r : put_number(out, "deadline_ms", h->deadline_ms + (h->may_decline ? STOP_WITHDRAWAL_MS : 0));
+        r = r < 0 ? r
+                  : put_number(out, "deadline_ms",
+                               h->deadline_ms + (h->may_decline ? STOP_WITHDRAWAL_MS : 0));
         if (h->may_decline)
- r = r < 0 ? r : buf_append_str(out, ",\"may_decline\":true");
+                r = r < 0 ? r : buf_append_str(out, ",\"may_decline\":true");
         if (h->lease_ms > 0)
                 r = r < 0 ? r : put_number(out, "lease_ms", h->lease_ms);
         if (h->forced_moves > 0) {
@@ -253,7 +255,8 @@ static int take_holder(const json_t *o, struct slot_holder *h)
         r = r < 0 ? r : take_text(o, "requested_by", h->requested_by);
         if (r < 0)
                 return r;
-        h->may_decline = json_is_true(json_object_get(o, "may_decline")) && h->deadline_ms > STOP_WITHDRAWAL_MS;
+        h->may_decline =
+                json_is_true(json_object_get(o, "may_decline")) && h->deadline_ms > STOP_WITHDRAWAL_MS;
         h->deadline_ms -= h->may_decline ? STOP_WITHDRAWAL_MS : 0;
         h->state = (enum slot_state)state;
         h->leaders = (int32_t)leaders;

@@ -59,7 +59,7 @@ struct slot_holder {
         bool concurrent;
         bool before_shutdown; /* its drain was granted before a shutdown, and outlasts it */
         bool suspended;       /* SLOT_DOWN: its drain resumes if the same process registers again */
-        bool may_decline; /* no stop follows its deadline */
+        bool may_decline;     /* no stop follows its deadline */
         enum slot_state state;
         enum stop_intent intent;
         int64_t since_ms, expires_ms, deadline_ms; /* deadline 0: none */

@@ -585,7 +585,9 @@ static void an_older_controller_reads_a_later_deadline_for_a_caller_that_may_dec
         cleanup_with(buf_donep) struct buf out = {0};
 
         (void)state;
-        assert_int_equal(take_as((struct slot_ask){.broker = 1, .deadline_ms = 5000, .may_decline = true}, "a"), SLOT_GRANTED);
+        assert_int_equal(
+                take_as((struct slot_ask){.broker = 1, .deadline_ms = 5000, .may_decline = true}, "a"),
+                SLOT_GRANTED);
         assert_int_equal(znode_slot_encode(s, &out), 0);
         assert_non_null(strstr(buf_cstr(&out), "\"deadline_ms\":65000,"));
         fail_over();
