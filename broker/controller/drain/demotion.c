@@ -30,6 +30,8 @@ static void set_rank(struct controller *c, struct ctx_broker *b, enum leader_ran
         }
         slog_notice("broker-demoted", "a broker is demoted; moving its leadership to others",
                     SL_INT("broker", b->id), SL_STR("leaving", rank == RANK_LEAVING ? "yes" : "no"));
+        /* A move accepts a response of the last half second, so a broker that has just frozen would pass. */
+        voice_ask_all(c, NULL);
 }
 
 /* Whether the leadership of @p is about to leave the demoted broker @b. */

@@ -33,7 +33,6 @@ static inline enum follower_state follower_progress(const struct election_replic
                 return FOLLOWER_CUT_OFF;
         if (r->behind)
                 return FOLLOWER_LAGGING;
-        /* Even if the leader has died, the follower that noticed it first has the fewest records. */
         return election_is_cut_off(r, leader) ? FOLLOWER_DOUBTFUL : FOLLOWER_COPYING;
 }
 

@@ -53,19 +53,26 @@ static bool is_acceptable(const struct choice *c, const struct election_replica 
 static bool is_better(const struct choice *c, const struct election_replica *a,
                       const struct election_replica *b)
 {
+        enum follower_state state_a = follower_state(a, c->in->leader),
+                            state_b = follower_state(b, c->in->leader);
+
         if (a->sick != b->sick)
                 return b->sick;
         /* A reassignment is about to delete a leaving replica. */
         if (a->leaving != b->leaving)
                 return b->leaving;
         /* An election without a transfer loses what the successor lacks, and a transfer waits for it. */
-        if (follower_state(a, c->in->leader) != follower_state(b, c->in->leader))
-                return follower_state(a, c->in->leader) > follower_state(b, c->in->leader);
+        if (state_a != state_b && MIN(state_a, state_b) < FOLLOWER_DOUBTFUL)
+                return state_a > state_b;
         /* A leader that its followers cannot reach may fall below min.insync.replicas. */
         if (count_lost_links(c->in, a) != count_lost_links(c->in, b))
                 return count_lost_links(c->in, a) < count_lost_links(c->in, b);
         if (a->rank != b->rank)
                 return a->rank < b->rank;
+        /* A doubt is no evidence against a demotion: if the leader has died, a slow follower notices that
+         * last. */
+        if (state_a != state_b)
+                return state_a > state_b;
         if (c->need == MOVE_FOR_LOST_LEADER)
                 return false;
         /* The leader is about to stop, and may take the only sound copy with it. */

@@ -277,6 +277,14 @@ static bool is_known_to_lag(int32_t follower, int32_t leader)
         return false;
 }
 
+/* Without evidence against the others, a failover must not prefer the broker that an operator distrusts. */
+static bool was_demoted_in_vain(int32_t successor, int32_t leader)
+{
+        return successor == world.demoted && world.repaired_ms == NEVER &&
+               world.operations[0].kind != OPERATION_DEMOTE && !world.is_saturated &&
+               !stop_of(leader, time_ms, time_ms);
+}
+
 /* The controller knows which followers keep up, but not how far behind each of the others is. */
 static bool keeps_up(int32_t follower, int32_t partition, const struct replica *leader)
 {
@@ -299,7 +307,8 @@ static void note_left_records(int32_t partition, int32_t from, int32_t to)
                 w->left.had_leader = r->m.role == ROLE_LEADER;
                 w->left.better = 0;
                 for_each_broker (b)
-                        if (b->id != from && is_sound(partition, b->id) && is_known_to_lag(to, from) &&
+                        if (b->id != from && is_sound(partition, b->id) &&
+                            (is_known_to_lag(to, from) || was_demoted_in_vain(to, from)) &&
                             keeps_up(b->id, partition, r) &&
                             has_record(b->id, partition, offset, r->log[offset].number))
                                 w->left.better = b->id;

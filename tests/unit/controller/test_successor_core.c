@@ -57,11 +57,13 @@ static void a_complete_follower_is_chosen_although_it_is_demoted(void **state)
         }
 }
 
-static void a_failover_avoids_the_follower_that_lost_the_leader_first(void **state)
+static void among_equal_ranks_a_failover_avoids_the_follower_that_lost_the_leader_first(void **state)
 {
         (void)state;
         first->unreachable = first->unconfirmed = &only_leader;
         assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 3);
+        third->rank = RANK_DEMOTED;
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
 }
 
 static void a_demotion_waits_for_a_lagging_follower_of_a_better_rank(void **state)
@@ -113,7 +115,8 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup(a_complete_follower_is_chosen_although_it_is_demoted, set_up),
-                cmocka_unit_test_setup(a_failover_avoids_the_follower_that_lost_the_leader_first, set_up),
+                cmocka_unit_test_setup(
+                        among_equal_ranks_a_failover_avoids_the_follower_that_lost_the_leader_first, set_up),
                 cmocka_unit_test_setup(a_demotion_waits_for_a_lagging_follower_of_a_better_rank, set_up),
                 cmocka_unit_test_setup(a_preference_crosses_no_broken_link_but_a_frozen_leader_is_none,
                                        set_up),
