@@ -103,7 +103,7 @@ class History:
     failures: list[Span] = field(default_factory=list)  # a crash until it is noticed; an expiry until it is over
     slowdowns: list[Span] = field(default_factory=list)  # slow or broken links, and throttles
     bad_links: list[BadLink] = field(default_factory=list)  # of a slowdown that spares the other links
-    loads: list[Span] = field(default_factory=list)  # acks=all fills the links, which excuses nothing
+    loads: list[Span] = field(default_factory=list)  # acks=all fills the links, which only slows a catch-up
     zookeeper_outages: list[Span] = field(default_factory=list)  # each is also a failure of every broker
     drains: list[Span] = field(default_factory=list)  # while the operator has reason to believe in one
     demotions: list[Span] = field(default_factory=list)
@@ -124,6 +124,9 @@ class History:
             return 0
         spans = self.absences + self.failures + self.slowdowns + self.drains + self.stops + self.commands
         changes = [t for s in spans for t in (s.began, s.ended)] + [stop.forced for stop in self.stops]
+        # On full links, a follower that returns needs up to three times as long to catch up as it was away.
+        changes += [min(time, s.ended + 3 * (s.ended - s.began)) for s in self.absences + self.failures
+                    if s.ended <= time and brokers_at(self.loads, s.ended)]
         return time - max((t for t in changes if t <= time), default=time)
 
     def calm_views(self) -> list[View]:
@@ -248,7 +251,8 @@ def outages_after(h: History, stop: Stop) -> dict[Partition, float]:
     until = min([a.ended for a in h.absences if a.broker == stop.broker and a.ended > stop.exited]
                 + [s.began if s.began > stop.exited else min(s.ended, s.forced)  # the later verdict answers from then
                    for s in h.stops if s.ended > stop.ended], default=math.inf)
-    proofs = [(w.sent, w.partition) for w in h.rejected if stop.exited <= w.sent < until]
+    # A write can wait for seconds before it is rejected, so both ends must fall within the stop's absence.
+    proofs = [(w.sent, w.partition) for w in h.rejected if stop.exited <= w.sent and w.answered < until]
     # A leader commits nothing while its ISR has a broker that has exited.
     proofs += [(v.time, name) for v in h.views if stop.exited + STALL_S <= v.time < until
                for name, p in v.partitions.items() if len(p.replicas) > 1

@@ -28,6 +28,10 @@ def write(sent, broker=1, acks=ALL, number=0):
     return Write(P, number, broker, acks, sent)
 
 
+def rejection(sent, broker=1, answered=None):
+    return Write(P, 0, broker, ALL, sent, answered or sent)
+
+
 class Case(unittest.TestCase):
     usual = {}
 
@@ -106,7 +110,7 @@ class Order(Case):
 
 
 class BadLinks(Case):
-    usual = {"bad_links": [BadLink(3, 5, leader=1)], "views": [view(4)], "rejected": [write(20)]}
+    usual = {"bad_links": [BadLink(3, 5, leader=1)], "views": [view(4)], "rejected": [rejection(20)]}
 
     def test_a_leader_keeps_the_followers_that_reach_it(self):
         self.expect("needless-outage")
@@ -132,18 +136,23 @@ class Load(Case):
         self.expect(failures=[Span(3, 30, 36)])
         self.expect(commands=[Command(3, 39, name="drain")])
 
+    def test_under_load_a_follower_has_three_times_its_absence_to_catch_up(self):
+        for time, rules in ((130, ()), (140, ("endless-wait",))):
+            self.expect(*rules, absences=[Span(2, 10, 30)], views=[view(4), view(time)], stops=[Stop(3, 10)],
+                        acknowledged=[write(time - 1)])
+
     def test_load_excuses_no_wait(self):
         self.expect("endless-wait", views=[view(4), view(60)], stops=[Stop(3, 10)], acknowledged=[write(59)])
 
 
 class Outages(Case):
     usual = {"stops": [stop()], "absences": [Span(3, 0), Span(1, 21, 30)], "views": [view(9, 2, (1, 2))],
-             "rejected": [write(22, 2)]}
+             "rejected": [rejection(22, 2)]}
 
     def test_a_stop_that_ends_writes_must_be_unprotected(self):
         self.expect("protected-outage")
         self.expect(stops=[stop(unprotected())])
-        self.expect(rejected=[write(19, 2), write(31, 2)])
+        self.expect(rejected=[rejection(19, 2), rejection(31, 2), rejection(22, 2, 31)])
 
     def test_metadata_proves_an_outage_unless_it_may_be_stale(self):
         self.expect("protected-outage", rejected=[], views=[view(9), view(26, NO_LEADER, (1,))])
