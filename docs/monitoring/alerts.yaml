@@ -222,7 +222,7 @@ groups:
         annotations:
           summary: "No sidecar or gate of {{ $labels.job }} can read the cluster"
           description: Kafka is down or rejects the credentials, and the other alerts cannot fire. The status page gives the cause.
-          runbook: docs/operating/kafka-runbooks.md#stepdown-cannot-read-the-cluster
+          runbook: docs/operating/broker-runbooks.md#stepdown-cannot-read-kafka
 
       - alert: StepdownKafkaNoController
         expr: max by (job) (stepdown_cluster_controller_available) == 0
@@ -231,7 +231,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no active controller"
           description: No leader can be elected, and every stop waits. Check the controllers or ZooKeeper.
-          runbook: docs/operating/kafka-runbooks.md#there-is-no-active-controller
+          runbook: docs/operating/broker-runbooks.md#kafka-has-no-active-controller
 
       - alert: StepdownKafkaOfflinePartitions
         expr: max by (job) (stepdown_cluster_offline_partitions) > 0
@@ -240,7 +240,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.job }} have no leader"
           description: Start the brokers that `stepdown cluster` lists as down.
-          runbook: docs/operating/kafka-runbooks.md#a-node-is-down
+          runbook: docs/operating/broker-runbooks.md#a-kafka-node-is-down
 
       - alert: StepdownKafkaUnderMinIsr
         expr: max by (job) (stepdown_cluster_under_min_isr_partitions) > 0
@@ -249,7 +249,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.job }} are below min.insync.replicas"
           description: Writes with acks=all fail. The status page shows the brokers that are down or catching up.
-          runbook: docs/operating/kafka-runbooks.md#a-node-is-down
+          runbook: docs/operating/broker-runbooks.md#a-kafka-node-is-down
 
       # A roll keeps the cluster under-replicated for hours, but each node only for minutes.
       - alert: StepdownKafkaNodeLagging
@@ -259,7 +259,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.node_id }} of {{ $labels.job }} has had replicas out of sync for 15 minutes"
           description: Stops of other brokers wait for it. Run `stepdown broker {{ $labels.node_id }}`.
-          runbook: docs/operating/kafka-runbooks.md#a-broker-does-not-catch-up
+          runbook: docs/operating/broker-runbooks.md#a-kafka-broker-does-not-catch-up
 
       - alert: StepdownKafkaNodeDown
         expr: max by (job, node_id) (stepdown_cluster_node_up) == 0
@@ -268,7 +268,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.node_id }} of {{ $labels.job }} has been down for 10 minutes"
           description: Stops of other nodes wait for it if a partition or the quorum needs it.
-          runbook: docs/operating/kafka-runbooks.md#a-node-is-down
+          runbook: docs/operating/broker-runbooks.md#a-kafka-node-is-down
 
       - alert: StepdownKafkaLogDirectoryOffline
         expr: max by (job, node_id) (stepdown_cluster_node_failed_replicas) > 0
@@ -277,7 +277,7 @@ groups:
         annotations:
           summary: "{{ $value }} replicas on node {{ $labels.node_id }} of {{ $labels.job }} are offline"
           description: A log directory has failed. Repair the disk, and restart the broker.
-          runbook: docs/operating/kafka-runbooks.md#a-broker-does-not-catch-up
+          runbook: docs/operating/broker-runbooks.md#a-kafka-broker-does-not-catch-up
 
       - alert: StepdownKafkaSlotHeld
         expr: max by (job, node_id) (stepdown_cluster_slot_holder) > 0
@@ -295,7 +295,7 @@ groups:
         annotations:
           summary: "The drain slot of {{ $labels.job }} cannot be read"
           description: Stops wait, or go ahead without it. Run `stepdown doctor`.
-          runbook: docs/operating/kafka-runbooks.md#stepdown-cannot-read-the-cluster
+          runbook: docs/operating/broker-runbooks.md#stepdown-cannot-read-kafka
 
   - name: stepdown-brokers
     rules:

@@ -1,4 +1,4 @@
-# Three brokers and ZooKeeper in one container, for development. See docs/operating/dev-image.md.
+# Three brokers and ZooKeeper in one container, for development. See docs/operating/install.md.
 services:
   kafka:
     image: localhost/stepdown-dev

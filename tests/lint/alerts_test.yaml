@@ -127,7 +127,7 @@ tests:
             exp_annotations:
               summary: Node 3 of a has been down for 10 minutes
               description: Stops of other nodes wait for it if a partition or the quorum needs it.
-              runbook: docs/operating/kafka-runbooks.md#a-node-is-down
+              runbook: docs/operating/broker-runbooks.md#a-kafka-node-is-down
 
   - name: a moving queue raises no alert, and a blocked stop does
     interval: 1m

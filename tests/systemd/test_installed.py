@@ -119,7 +119,7 @@ class Operations(HostsCase):
         self.run_sections("Restart one broker", "Complete the hosts' configuration", "Manual upgrade")
         for i in self.cluster.ids:
             self.assertEqual(set(self.doctors_warnings(i)), unsecured)
-        self.run_sections("Runbooks for stops", "Runbooks for Stepdown brokers")
+        self.run_sections("Runbooks for stops", "Runbooks for faults")
 
     def test_the_packages_named_hold_every_library(self):
         text = (c.ROOT / "docs" / "operating" / "install.md").read_text(encoding="utf-8")

@@ -27,7 +27,6 @@ nav:
       - suitability.md
       - quickstart.md
       - operating/install.md
-      - operating/dev-image.md
   - Protect Apache Kafka:
       - On hosts: operating/kafka.md
       - On Kubernetes: operating/kubernetes-gate.md
@@ -50,8 +49,7 @@ nav:
       - operating/upgrade-notes.md
   - Runbooks:
       - Stops: operating/stop-runbooks.md
-      - Apache Kafka: operating/kafka-runbooks.md
-      - Stepdown brokers: operating/broker-runbooks.md
+      - Faults: operating/broker-runbooks.md
       - operating/recovery.md
   - Reference:
       - reference/commands.md
