@@ -5,7 +5,7 @@
 
 #include "base/metrics.h"
 #include "base/slog.h"
-#include "crash/lifeline.h"
+#include "crash/liveness_socket.h"
 #include "crash/session_end.h"
 #include "driver/endpoints.h"
 
@@ -57,13 +57,13 @@ static void on_crash(struct crash_watch *w)
 static int on_news(struct loop *l, int fd, uint32_t events, void *userdata)
 {
         struct crash_watch *w = userdata;
-        enum lifeline_news news = lifeline_read(fd, &w->ticket);
+        enum liveness_socket_news news = liveness_socket_read(fd, &w->ticket);
 
         (void)l;
         (void)events;
-        if (news == LIFELINE_CRASHED)
+        if (news == LIVENESS_SOCKET_CRASHED)
                 on_crash(w);
-        if (news != LIFELINE_OPEN) {
+        if (news != LIVENESS_SOCKET_OPEN) {
                 disconnect(w);
                 loop_timer_arm(w->timer, CONNECT_MS, CONNECT_MS);
         }
@@ -81,7 +81,7 @@ static int connect_to_broker(const struct crash_watch *w)
                 uint16_t port;
 
                 if (parse_host_port(strstr(endpoints_get(&w->endpoints, i), "://") + 3, host, &port) == 0)
-                        fd = lifeline_connect(w->broker, port);
+                        fd = liveness_socket_connect(w->broker, port);
         }
         return fd;
 }

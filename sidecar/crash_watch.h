@@ -1,5 +1,6 @@
-/* Holds the lifeline of the local Stepdown broker. When that proves a crash, it ends the broker's ZooKeeper
- * session, and reports the crash in the log, the metrics and the pod's Events. On the loop's thread only. */
+/* Holds the liveness socket of the local Stepdown broker. When that proves a crash, it ends the broker's
+ * ZooKeeper session, and reports the crash in the log, the metrics and the pod's Events. On the loop's thread
+ * only. */
 #pragma once
 
 #include "drain/drain_run.h"

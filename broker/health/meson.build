@@ -1,5 +1,5 @@
 health_lib = static_library('health', files(
-        'board.c',
+        'health_reports.c',
         'disk_probe.c',
         'health_core.c',
         'isolation_core.c',

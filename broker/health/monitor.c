@@ -8,7 +8,7 @@
 #include "base/metrics.h"
 #include "base/slog.h"
 #include "base/text.h"
-#include "health/board.h"
+#include "health/health_reports.h"
 #include "health/disk_probe.h"
 #include "health/isolation_core.h"
 #include "health/peer_probes.h"
@@ -27,7 +27,7 @@ struct health_monitor {
         struct loop_timer *timer;
         struct loop_task registered_task;
         atomic_bool registered_posted;
-        struct board *board;
+        struct health_reports *health_reports;
         struct peer_probes *peers;
         struct disk_probe **disks; /* by entry of log.dirs */
         size_t n_disks;
@@ -105,7 +105,7 @@ static void acknowledge(struct health_monitor *m, const struct health_member *me
 static void examine_peers(struct health_monitor *m, struct findings *f, bool tick)
 {
         size_t n;
-        const struct health_member *members = board_members(m->board, &n);
+        const struct health_member *members = health_reports_members(m->health_reports, &n);
 
         acknowledge(m, members, n, tick);
         m->report.unreachable.n = 0;
@@ -184,7 +184,7 @@ static void log_change(const struct health_status *from, const struct health_sta
 static void announce_cluster(struct health_monitor *m)
 {
         size_t n;
-        const struct health_member *members = board_members(m->board, &n);
+        const struct health_member *members = health_reports_members(m->health_reports, &n);
 
         m->ops.on_cluster(members, n, m->health.candidacy, m->ops.userdata);
 }
@@ -206,7 +206,7 @@ static void decide(struct health_monitor *m, bool tick)
         *now = (struct health_status){.state = m->health.state, .stepped_down = m->health.stepped_down};
         text_copy(now->cause, sizeof(now->cause), cause);
         set_status(m, now);
-        board_publish(m->board, &m->report);
+        health_reports_publish(m->health_reports, &m->report);
         if (candidacy != m->health.candidacy)
                 announce_cluster(m);
         m->ops.on_decided(&m->health, now,
@@ -219,7 +219,7 @@ static int on_tick(struct loop *l, void *userdata)
 {
         struct health_monitor *m = userdata;
         size_t n;
-        const struct health_member *members = board_members(m->board, &n);
+        const struct health_member *members = health_reports_members(m->health_reports, &n);
 
         (void)l;
         for (size_t i = 0; i < m->n_disks; i++)
@@ -227,7 +227,7 @@ static int on_tick(struct loop *l, void *userdata)
                         disk_probe_tick(m->disks[i]);
         peer_probes_tick(m->peers, members, n, m->o.broker_id);
         decide(m, true);
-        board_retry(m->board);
+        health_reports_retry(m->health_reports);
         return 0;
 }
 
@@ -239,7 +239,7 @@ static void on_probe_changed(void *userdata)
                 decide(m, false);
 }
 
-static void on_board_read(void *userdata)
+static void on_health_reports_read(void *userdata)
 {
         decide(userdata, false);
         announce_cluster(userdata);
@@ -250,7 +250,7 @@ static void on_registered(void *userdata)
         struct health_monitor *m = userdata;
 
         atomic_store(&m->registered_posted, false);
-        board_read(m->board);
+        health_reports_read(m->health_reports);
 }
 
 /* --- life --- */
@@ -305,7 +305,8 @@ int health_monitor_new(const struct health_options *o, const struct health_ops *
                                      .ops = *ops,
                                      .registered_task = {.fn = on_registered, .userdata = m},
                                      .lock = PTHREAD_MUTEX_INITIALIZER};
-        r = board_new(o->zk, o->loop, o->broker_id, o->listener, on_board_read, m, &m->board);
+        r = health_reports_new(o->zk, o->loop, o->broker_id, o->listener, on_health_reports_read, m,
+                               &m->health_reports);
         if (r == 0)
                 r = peer_probes_new(o->loop, o->client_id, tick_ms(m), on_probe_changed, m, &m->peers);
         if (r == 0)
@@ -340,8 +341,8 @@ void health_monitor_stop(struct health_monitor *m)
         m->stopped = true;
         m->timer = loop_timer_remove(m->timer);
         m->peers = peer_probes_free(m->peers);
-        if (m->board)
-                board_close(m->board);
+        if (m->health_reports)
+                health_reports_close(m->health_reports);
         for (size_t i = 0; i < m->n_disks; i++)
                 disk_probe_stop(m->disks[i]);
 }
@@ -356,7 +357,7 @@ struct health_monitor *health_monitor_free(struct health_monitor *m)
         for (size_t i = 0; i < m->n_disks; i++)
                 disk_probe_free(m->disks[i]);
         free(m->disks);
-        board_free(m->board);
+        health_reports_free(m->health_reports);
         free(m);
         return NULL;
 }

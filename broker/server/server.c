@@ -189,8 +189,8 @@ static void metadata_changed(void *userdata)
         for (int i = 0; i < N_INTERNAL_TOPICS; i++)
                 coordinator_topic_on_metadata(s->coordinator_topics[i]);
         internal_hosts_notify(s->coordinators[INTERNAL_OFFSETS], -1);
-        keeper_note_states(s->keeper, progress.states_version, progress.assignments_version,
-                           progress.highest_leader_epoch);
+        backup_updater_note_states(s->backup_updater, progress.states_version, progress.assignments_version,
+                                   progress.highest_leader_epoch);
         vanished_topics_check(s);
 }
 
@@ -568,7 +568,7 @@ int server_new(struct loop *control_loop, const struct broker_config *c, struct 
         if (r == 0)
                 r = server_init_session(s);
         if (r == 0)
-                r = witness_new(c->log_dirs, &s->witness);
+                r = crash_failover_new(c->log_dirs, &s->crash_failover);
         if (r == 0)
                 r = server_start_loading(s);
         if (r < 0)

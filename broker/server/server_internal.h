@@ -5,9 +5,9 @@
 
 #include "admin/admin.h"
 #include "api/api.h"
-#include "backup/keeper.h"
+#include "backup/backup_updater.h"
 #include "base/slog.h"
-#include "crash/witness.h"
+#include "crash/crash_failover.h"
 #include "group/coordinator.h"
 #include "health/monitor.h"
 #include "security/store.h"
@@ -91,11 +91,11 @@ struct server {
         struct internal_hosts *coordinators[N_INTERNAL_TOPICS];
         struct coordinator_topic *coordinator_topics[N_INTERNAL_TOPICS];
         struct zk *zk;
-        struct witness *witness;
+        struct crash_failover *crash_failover;
         struct restore_probe *restore_probe;
         struct expiry_probe *expiry_probe;
-        struct backup loaded_backup, loaded_rival; /* until the keeper takes them */
-        struct keeper *keeper;
+        struct backup loaded_backup, loaded_rival; /* until the backup updater takes them */
+        struct backup_updater *backup_updater;
         int64_t checked_session; /* of its latest check */
         struct mirror *mirror;
         struct subscription *settings; /* of the topics with a replica here */
@@ -186,7 +186,7 @@ void server_free_health(struct server *s);          /* after the ZooKeeper clien
 
 /* session.c */
 int server_init_session(struct server *s) must_check;
-struct keeper_options server_keeper_options(struct server *s);
+struct backup_updater_options server_backup_updater_options(struct server *s);
 void server_connect(struct server *s);
 /* Publishes the default min.insync.replicas, if it has changed. */
 void server_update_registration(struct server *s);

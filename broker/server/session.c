@@ -112,7 +112,7 @@ static void on_registered(const struct zk_registration_result *res, void *userda
         replica_manager_set_broker_epoch(s->replicas, res->broker_epoch);
         missed_deletions_apply(s);
         server_update_registration(s);
-        keeper_resume(s->keeper);
+        backup_updater_resume(s->backup_updater);
         producer_ids_reserve(s->producer_ids);
         dir_report_on_session(s->dir_report);
         clock_checker_on_session(s->clock_checker);
@@ -282,7 +282,7 @@ static void on_cluster_id(const struct zk_result *res, void *userdata)
         }
         if (!cluster_id_fits(s, id))
                 return;
-        s->registering = keeper_check(s->keeper) == 0;
+        s->registering = backup_updater_check(s->backup_updater) == 0;
         s->checked_session = zk_session_id(s->zk);
         if (!s->registering)
                 loop_timer_arm(s->retry_timer, RETRY_MS, 0);
@@ -296,18 +296,18 @@ static void on_zookeeper_unusable(const char *why, void *userdata)
                 server_fail(s, why, -ESTALE);
 }
 
-static void on_zookeeper_checked(const struct keeper_result *result, void *userdata)
+static void on_zookeeper_checked(const struct backup_updater_result *result, void *userdata)
 {
         struct server *s = userdata;
 
         if (s->state >= SERVER_STOPPING || !s->registering || s->checked_session != zk_session_id(s->zk))
                 return;
         s->registering = false;
-        if (result->finding == KEEPER_UNUSABLE || result->error == -EPERM) {
+        if (result->finding == BACKUP_UPDATER_UNUSABLE || result->error == -EPERM) {
                 server_fail(s, result->error ? ACCESS_DENIED : result->why.text, result->error ?: -ESTALE);
                 return;
         }
-        if (result->finding == KEEPER_UNKNOWN) {
+        if (result->finding == BACKUP_UPDATER_UNKNOWN) {
                 loop_timer_arm(s->retry_timer, RETRY_MS, 0);
                 return;
         }
@@ -332,18 +332,18 @@ static uint64_t each_reassigned(uint64_t since, void (*fn)(const char *topic, vo
         return metadata_cache_each_reassigned(s->metadata, since, fn, arg);
 }
 
-struct keeper_options server_keeper_options(struct server *s)
+struct backup_updater_options server_backup_updater_options(struct server *s)
 {
-        return (struct keeper_options){.zk = s->zk,
-                                       .mirror = s->mirror,
-                                       .loop = s->control_loop,
-                                       .broker_id = s->config->broker_id,
-                                       .cluster_id = s->cluster_id,
-                                       .dir = backup_dir,
-                                       .each_reassigned = each_reassigned,
-                                       .on_checked = on_zookeeper_checked,
-                                       .on_unusable = on_zookeeper_unusable,
-                                       .userdata = s};
+        return (struct backup_updater_options){.zk = s->zk,
+                                               .mirror = s->mirror,
+                                               .loop = s->control_loop,
+                                               .broker_id = s->config->broker_id,
+                                               .cluster_id = s->cluster_id,
+                                               .dir = backup_dir,
+                                               .each_reassigned = each_reassigned,
+                                               .on_checked = on_zookeeper_checked,
+                                               .on_unusable = on_zookeeper_unusable,
+                                               .userdata = s};
 }
 
 static void begin_registration(struct server *s)
@@ -513,7 +513,7 @@ static void publish_ticket(struct server *s)
         struct ticket ticket;
 
         if (zk_ticket(s->zk, &ticket) == 0)
-                witness_publish(s->witness, &ticket);
+                crash_failover_publish(s->crash_failover, &ticket);
 }
 
 void server_on_zk_event(enum zk_event e, void *userdata)
@@ -539,7 +539,7 @@ void server_on_zk_event(enum zk_event e, void *userdata)
                         security_store_on_connected(s->security);
                 controller_on_session(s->controller, e);
                 if (atomic_load(&s->broker_epoch) >= 0)
-                        keeper_resume(s->keeper);
+                        backup_updater_resume(s->backup_updater);
                 on_attempt_connected(s);
                 if (s->state < SERVER_HANDING_OVER)
                         begin_registration(s);
@@ -573,7 +573,7 @@ static void on_recovery_found(int64_t recovery_id, void *userdata)
 {
         struct server *s = userdata;
 
-        if (s->state < SERVER_STOPPING && recovery_id > keeper_recovery_id(s->keeper))
+        if (s->state < SERVER_STOPPING && recovery_id > backup_updater_recovery_id(s->backup_updater))
                 server_fail(s, "stepdown recover-metadata has rebuilt ZooKeeper: start this broker again",
                             -ESTALE);
 }

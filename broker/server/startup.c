@@ -68,9 +68,9 @@ static void load_backups(struct server *s)
 {
         const struct backup_finder self = {s->config->broker_id, log_manager_cluster_id(s->logs),
                                            has_logs(s)};
-        const struct keeper_options keeper = server_keeper_options(s);
+        const struct backup_updater_options backup_updater = server_backup_updater_options(s);
 
-        keeper_load(&keeper, &self, &s->loaded_backup, &s->loaded_rival);
+        backup_updater_load(&backup_updater, &self, &s->loaded_backup, &s->loaded_rival);
 }
 
 static int load_logs(void *userdata)
@@ -281,7 +281,7 @@ static int start_controller(struct server *s)
 
 static int start_helpers(struct server *s)
 {
-        const struct keeper_options keeper = server_keeper_options(s);
+        const struct backup_updater_options backup_updater = server_backup_updater_options(s);
         int r;
 
         r = server_start_configs(s);
@@ -289,7 +289,8 @@ static int start_helpers(struct server *s)
                 r = expiry_probe_new(s->control_loop, s->config->broker_id, s->replicas, s->metadata,
                                      &s->expiry_probe);
         if (r == 0)
-                r = keeper_new(&keeper, &s->loaded_backup, &s->loaded_rival, &s->keeper);
+                r = backup_updater_new(&backup_updater, &s->loaded_backup, &s->loaded_rival,
+                                       &s->backup_updater);
         if (r == 0)
                 r = security_store_new(s->zk, s->mirror,
                                        &(struct security_options){is_set(s->config->authorizer),
@@ -499,7 +500,8 @@ static int start_modules(struct server *s, char **ret_error)
         if (r == 0)
                 r = open_listeners(s, ret_error);
         if (r == 0)
-                witness_open(s->witness, sound_dir(s), s->config->broker_id, admin_port(s->admin));
+                crash_failover_open(s->crash_failover, sound_dir(s), s->config->broker_id,
+                                    admin_port(s->admin));
         return r < 0 ? say(ret_error, r, "cannot start", "the broker's modules") : 0;
 }
 

@@ -117,7 +117,7 @@ static void stop_serving(struct server *s)
         stop_coordinators(s);
         if (s->security)
                 security_store_stop(s->security);
-        keeper_stop(s->keeper, s->deregistered);
+        backup_updater_stop(s->backup_updater, s->deregistered);
         mirror_stop(s->mirror);
         s->link = controller_link_free(s->link);
         s->admin_link = controller_link_free(s->admin_link);
@@ -130,7 +130,7 @@ static void close_session(struct server *s)
 {
         s->restore_probe = restore_probe_free(s->restore_probe);
         s->zk = zk_free(s->zk);
-        s->witness = witness_free(s->witness);
+        s->crash_failover = crash_failover_free(s->crash_failover);
         next_step(s);
 }
 
@@ -138,7 +138,7 @@ static void free_modules(struct server *s)
 {
         server_free_health(s);
         s->security = security_store_free(s->security);
-        s->keeper = keeper_free(s->keeper);
+        s->backup_updater = backup_updater_free(s->backup_updater);
         backup_done(&s->loaded_backup);
         backup_done(&s->loaded_rival);
         s->controller = controller_free(s->controller);

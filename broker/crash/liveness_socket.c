@@ -1,4 +1,4 @@
-#include "crash/lifeline.h"
+#include "crash/liveness_socket.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -15,7 +15,7 @@ struct peer {
         int fd;
 };
 
-struct lifeline {
+struct liveness_socket {
         struct loop_fd *source;
         int fd;
         struct peer peers[PEERS_MAX];
@@ -41,7 +41,7 @@ static bool is_own_user(int fd)
 }
 
 /* A failure must not close the connection. The peer keeps an older ticket of this process, which is safe. */
-static void send_message(const struct lifeline *l, const struct peer *p)
+static void send_message(const struct liveness_socket *l, const struct peer *p)
 {
         const char *message = l->message ?: NO_TICKET;
 
@@ -67,7 +67,7 @@ static int on_hangup(struct loop *loop, int fd, uint32_t events, void *userdata)
         return 0;
 }
 
-static struct peer *unused_peer(struct lifeline *l)
+static struct peer *unused_peer(struct liveness_socket *l)
 {
         for (size_t i = 0; i < PEERS_MAX; i++)
                 if (!l->peers[i].source)
@@ -77,7 +77,7 @@ static struct peer *unused_peer(struct lifeline *l)
 
 static int on_connection(struct loop *loop, int listener, uint32_t events, void *userdata)
 {
-        struct lifeline *l = userdata;
+        struct liveness_socket *l = userdata;
 
         (void)events;
         for (int fd; (fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC)) >= 0;) {
@@ -93,9 +93,10 @@ static int on_connection(struct loop *loop, int listener, uint32_t events, void 
         return 0;
 }
 
-int lifeline_listen(struct loop *loop, int32_t broker, uint16_t admin_port, struct lifeline **ret)
+int liveness_socket_listen(struct loop *loop, int32_t broker, uint16_t admin_port,
+                           struct liveness_socket **ret)
 {
-        cleanup_with(freep) struct lifeline *l = calloc(1, sizeof(*l));
+        cleanup_with(freep) struct liveness_socket *l = calloc(1, sizeof(*l));
         struct sockaddr_un address;
         socklen_t len = make_address(broker, admin_port, &address);
         cleanup_with(closep) int fd = socket(AF_UNIX, SOCKET_TYPE, 0);
@@ -114,7 +115,7 @@ int lifeline_listen(struct loop *loop, int32_t broker, uint16_t admin_port, stru
         return 0;
 }
 
-void lifeline_publish(struct lifeline *l, const struct ticket *t)
+void liveness_socket_publish(struct liveness_socket *l, const struct ticket *t)
 {
         json_auto_t *o = ticket_to_json(t);
 
@@ -124,7 +125,7 @@ void lifeline_publish(struct lifeline *l, const struct ticket *t)
                 send_message(l, &l->peers[i]);
 }
 
-struct lifeline *lifeline_free(struct lifeline *l)
+struct liveness_socket *liveness_socket_free(struct liveness_socket *l)
 {
         if (!l)
                 return NULL;
@@ -139,7 +140,7 @@ struct lifeline *lifeline_free(struct lifeline *l)
         return NULL;
 }
 
-int lifeline_connect(int32_t broker, uint16_t admin_port)
+int liveness_socket_connect(int32_t broker, uint16_t admin_port)
 {
         struct sockaddr_un address;
         socklen_t len = make_address(broker, admin_port, &address);
@@ -150,7 +151,7 @@ int lifeline_connect(int32_t broker, uint16_t admin_port)
         return is_own_user(fd) ? TAKE_FD(fd) : -EPERM;
 }
 
-enum lifeline_news lifeline_read(int fd, struct ticket *last)
+enum liveness_socket_news liveness_socket_read(int fd, struct ticket *last)
 {
         char text[TICKET_TEXT_MAX];
         ssize_t n = recv(fd, text, sizeof(text), 0);
@@ -158,11 +159,11 @@ enum lifeline_news lifeline_read(int fd, struct ticket *last)
 
         /* An error on this side says nothing about the broker. */
         if (n < 0)
-                return errno == EAGAIN ? LIFELINE_OPEN : LIFELINE_CLOSED;
+                return errno == EAGAIN ? LIVENESS_SOCKET_OPEN : LIVENESS_SOCKET_CLOSED;
         if (n == 0)
-                return last->session != 0 ? LIFELINE_CRASHED : LIFELINE_CLOSED;
+                return last->session != 0 ? LIVENESS_SOCKET_CRASHED : LIVENESS_SOCKET_CLOSED;
         o = json_loadb(text, (size_t)n, 0, NULL);
         if (ticket_from_json(o, last) < 0)
                 *last = (struct ticket){0};
-        return LIFELINE_OPEN;
+        return LIVENESS_SOCKET_OPEN;
 }

@@ -1,4 +1,4 @@
-#include "crash/witness.h"
+#include "crash/crash_failover.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -6,14 +6,14 @@
 #include <string.h>
 
 #include "base/slog.h"
-#include "crash/lifeline.h"
+#include "crash/liveness_socket.h"
 #include "crash/session_end.h"
 #include "crash/session_file.h"
 
 #define LINGER_MS      5000
 #define LINGER_POLL_MS 20
 
-struct witness {
+struct crash_failover {
         struct loop *loop;
         bool is_running;
         struct loop_task search_task, open_task;
@@ -25,16 +25,16 @@ struct witness {
         struct session_end *predecessor;
         struct loop_timer *linger;
         int64_t linger_until_ms;
-        struct lifeline *lifeline;
+        struct liveness_socket *liveness_socket;
         int file;
 };
 
 struct publication {
-        struct witness *witness;
+        struct crash_failover *crash_failover;
         struct ticket ticket;
 };
 
-DEFINE_FREEP(struct witness, witness_free)
+DEFINE_FREEP(struct crash_failover, crash_failover_free)
 
 static char *trim(char *text)
 {
@@ -47,7 +47,7 @@ static char *trim(char *text)
 
 static void search(void *userdata)
 {
-        struct witness *w = userdata;
+        struct crash_failover *w = userdata;
         char *rest = w->log_dirs;
         struct ticket t;
 
@@ -74,8 +74,8 @@ static void warn(const char *why, int error)
 
 static void open_proofs(void *userdata)
 {
-        struct witness *w = userdata;
-        int r = lifeline_listen(w->loop, w->broker, w->admin_port, &w->lifeline);
+        struct crash_failover *w = userdata;
+        int r = liveness_socket_listen(w->loop, w->broker, w->admin_port, &w->liveness_socket);
 
         if (r < 0)
                 warn("cannot open the socket for the sidecar; brokers of one host must differ in broker.id "
@@ -90,11 +90,11 @@ static void open_proofs(void *userdata)
 static void publish(void *userdata)
 {
         cleanup_with(freep) struct publication *p = userdata;
-        struct witness *w = p->witness;
+        struct crash_failover *w = p->crash_failover;
         int r;
 
-        if (w->lifeline)
-                lifeline_publish(w->lifeline, &p->ticket);
+        if (w->liveness_socket)
+                liveness_socket_publish(w->liveness_socket, &p->ticket);
         r = w->file >= 0 ? session_file_write(w->file, &p->ticket) : 0;
         if (r < 0)
                 warn(r == -ENOTSUP ? "cannot read the boot ID in /proc/sys; remove ProcSubset= from the unit"
@@ -105,7 +105,7 @@ static void publish(void *userdata)
 /* A start that fails has used up its predecessor's ticket, so it finishes that attempt before it exits. */
 static int on_linger(struct loop *loop, void *userdata)
 {
-        struct witness *w = userdata;
+        struct crash_failover *w = userdata;
 
         if (session_end_is_under_way(w->predecessor) && loop_now_ms(loop) < w->linger_until_ms)
                 loop_timer_arm(w->linger, LINGER_POLL_MS, 0);
@@ -114,9 +114,9 @@ static int on_linger(struct loop *loop, void *userdata)
         return 0;
 }
 
-int witness_new(const char *log_dirs, struct witness **ret)
+int crash_failover_new(const char *log_dirs, struct crash_failover **ret)
 {
-        cleanup_with(witness_freep) struct witness *w = calloc(1, sizeof(*w));
+        cleanup_with(crash_failover_freep) struct crash_failover *w = calloc(1, sizeof(*w));
         int r;
 
         if (!w)
@@ -139,7 +139,7 @@ int witness_new(const char *log_dirs, struct witness **ret)
         return 0;
 }
 
-void witness_open(struct witness *w, const char *dir, int32_t broker, uint16_t admin_port)
+void crash_failover_open(struct crash_failover *w, const char *dir, int32_t broker, uint16_t admin_port)
 {
         (void)snprintf(w->dir, sizeof(w->dir), "%s", dir);
         w->broker = broker;
@@ -148,7 +148,7 @@ void witness_open(struct witness *w, const char *dir, int32_t broker, uint16_t a
         loop_post_task(w->loop, &w->open_task);
 }
 
-void witness_publish(struct witness *w, const struct ticket *t)
+void crash_failover_publish(struct crash_failover *w, const struct ticket *t)
 {
         struct publication *p = malloc(sizeof(*p));
 
@@ -162,13 +162,13 @@ void witness_publish(struct witness *w, const struct ticket *t)
 
 static void stop(void *userdata)
 {
-        struct witness *w = userdata;
+        struct crash_failover *w = userdata;
 
         w->linger_until_ms = loop_now_ms(w->loop) + LINGER_MS;
         loop_timer_arm(w->linger, 0, 0);
 }
 
-struct witness *witness_free(struct witness *w)
+struct crash_failover *crash_failover_free(struct crash_failover *w)
 {
         if (!w)
                 return NULL;
@@ -178,7 +178,7 @@ struct witness *witness_free(struct witness *w)
                 loop_post_task(w->loop, &last); /* after every other task */
                 loop_thread_join(w->loop);
         }
-        (void)lifeline_free(w->lifeline);
+        (void)liveness_socket_free(w->liveness_socket);
         if (w->file >= 0)
                 session_file_remove(w->dir);
         closep(&w->file);

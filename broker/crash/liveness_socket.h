@@ -5,27 +5,28 @@
  * abstract, because a broker and its sidecar always share a network namespace, but not always a directory.
  * Its name only finds the broker; the proof is the connection. Both ends must run as the same user.
  *
- * A struct lifeline belongs to its loop's thread. */
+ * A struct liveness_socket belongs to its loop's thread. */
 #pragma once
 
 #include "base/loop.h"
 #include "zk/ticket.h"
 
-struct lifeline;
+struct liveness_socket;
 
 /* The broker's end. -EADDRINUSE and other socket errors, -ENOMEM. */
-int lifeline_listen(struct loop *loop, int32_t broker, uint16_t admin_port, struct lifeline **ret) must_check;
-void lifeline_publish(struct lifeline *l, const struct ticket *t);
+int liveness_socket_listen(struct loop *loop, int32_t broker, uint16_t admin_port,
+                           struct liveness_socket **ret) must_check;
+void liveness_socket_publish(struct liveness_socket *l, const struct ticket *t);
 /* Only after the broker has stopped serving and closed its session. */
-struct lifeline *lifeline_free(struct lifeline *l);
+struct liveness_socket *liveness_socket_free(struct liveness_socket *l);
 
 /* The sidecar's end. Returns a non-blocking descriptor, -EPERM for another user's socket, or -errno. */
-int lifeline_connect(int32_t broker, uint16_t admin_port) must_check;
+int liveness_socket_connect(int32_t broker, uint16_t admin_port) must_check;
 
-enum lifeline_news {
-        LIFELINE_OPEN,
-        LIFELINE_CLOSED,  /* after an orderly exit or an error: it proves nothing */
-        LIFELINE_CRASHED, /* the process that sent the last ticket is dead */
+enum liveness_socket_news {
+        LIVENESS_SOCKET_OPEN,
+        LIVENESS_SOCKET_CLOSED,  /* after an orderly exit or an error: it proves nothing */
+        LIVENESS_SOCKET_CRASHED, /* the process that sent the last ticket is dead */
 };
 /* Reads one message. @last is zeroed for a new connection, and holds its latest ticket afterwards. */
-enum lifeline_news lifeline_read(int fd, struct ticket *last);
+enum liveness_socket_news liveness_socket_read(int fd, struct ticket *last);

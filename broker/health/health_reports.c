@@ -1,4 +1,4 @@
-#include "health/board.h"
+#include "health/health_reports.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -16,17 +16,17 @@ struct reading {
 };
 
 struct watch { /* the userdata of a listing and of its watch */
-        struct board *board;
+        struct health_reports *health_reports;
         const char *path;
         bool armed, arming;
 };
 
 struct member_read {
-        struct board *board;
+        struct health_reports *health_reports;
         struct health_member *member;
 };
 
-struct board {
+struct health_reports {
         struct zk *zk;
         struct loop *loop;
         int32_t self;
@@ -37,7 +37,7 @@ struct board {
         struct reading last, next;
         size_t pending;  /* operations of the next reading */
         bool read_again; /* a watch fired during it */
-        bool failed;     /* the last reading or write; only board_retry() or a watch continues */
+        bool failed;     /* the last reading or write; only health_reports_retry() or a watch continues */
         bool writing, warned, closed;
         struct buf wanted; /* empty before the first report */
 };
@@ -58,12 +58,12 @@ static void report_path(int32_t id, char out[ZNODE_PATH_SIZE])
 
 static void on_written(const struct zk_result *res, void *userdata)
 {
-        struct board *b = userdata;
+        struct health_reports *b = userdata;
         bool rejected = res->r == -EPERM || res->r == -EIO;
 
         b->writing = false;
         if (res->r == 0)
-                board_read(b);
+                health_reports_read(b);
         else
                 b->failed = true;
         if (rejected && !b->warned)
@@ -73,7 +73,7 @@ static void on_written(const struct zk_result *res, void *userdata)
         b->warned = rejected;
 }
 
-static void write_report(struct board *b)
+static void write_report(struct health_reports *b)
 {
         char path[ZNODE_PATH_SIZE];
         const char *text = b->wanted.len > 0 ? buf_cstr(&b->wanted) : NULL, *old = b->last.own_report;
@@ -88,7 +88,7 @@ static void write_report(struct board *b)
         b->failed = !b->writing;
 }
 
-void board_publish(struct board *b, const struct health_report *report)
+void health_reports_publish(struct health_reports *b, const struct health_report *report)
 {
         b->wanted.len = 0;
         if (znode_health_encode(report, &b->wanted) < 0)
@@ -98,7 +98,7 @@ void board_publish(struct board *b, const struct health_report *report)
 
 /* --- reading --- */
 
-static void finish_reading(struct board *b)
+static void finish_reading(struct health_reports *b)
 {
         size_t n = 0;
 
@@ -113,7 +113,7 @@ static void finish_reading(struct board *b)
         write_report(b);
 }
 
-static void operation_done(struct board *b, int r)
+static void operation_done(struct health_reports *b, int r)
 {
         b->failed |= r < 0;
         if (--b->pending > 0)
@@ -122,10 +122,10 @@ static void operation_done(struct board *b, int r)
                 finish_reading(b);
         reading_done(&b->next);
         if (b->read_again)
-                board_read(b);
+                health_reports_read(b);
 }
 
-static int take_registration(struct board *b, struct health_member *m, const struct zk_result *res)
+static int take_registration(struct health_reports *b, struct health_member *m, const struct zk_result *res)
 {
         cleanup_with(znode_broker_done) struct znode_broker info = {0};
         const struct znode_endpoint *e;
@@ -143,7 +143,7 @@ static int take_registration(struct board *b, struct health_member *m, const str
 }
 
 /* A report that cannot be parsed leaves the broker's health unknown. */
-static int take_report(struct board *b, struct health_member *m, const struct zk_result *res)
+static int take_report(struct health_reports *b, struct health_member *m, const struct zk_result *res)
 {
         const char *text = res->data ? res->data : "";
 
@@ -157,9 +157,10 @@ static int take_report(struct board *b, struct health_member *m, const struct zk
 }
 
 static void settle_read(const struct zk_result *res, struct member_read *q,
-                        int (*take)(struct board *b, struct health_member *m, const struct zk_result *res))
+                        int (*take)(struct health_reports *b, struct health_member *m,
+                                    const struct zk_result *res))
 {
-        struct board *b = q->board;
+        struct health_reports *b = q->health_reports;
         int r = res->r == 0 && !b->closed ? take(b, q->member, res) : res->r;
 
         free(q);
@@ -176,13 +177,13 @@ static void on_report(const struct zk_result *res, void *userdata)
         settle_read(res, userdata, take_report);
 }
 
-static int read_member(struct board *b, struct health_member *m, const char *path, zk_fn fn)
+static int read_member(struct health_reports *b, struct health_member *m, const char *path, zk_fn fn)
 {
         struct member_read *q = malloc(sizeof(*q));
         int r = -ENOMEM;
 
         if (q) {
-                *q = (struct member_read){.board = b, .member = m};
+                *q = (struct member_read){.health_reports = b, .member = m};
                 r = zk_get(b->zk, b->loop, path, NULL, fn, q);
         }
         if (r < 0)
@@ -199,7 +200,7 @@ static int by_id(const void *a, const void *b)
         return (x->id > y->id) - (x->id < y->id);
 }
 
-static int read_members(struct board *b, const struct zk_result *res)
+static int read_members(struct health_reports *b, const struct zk_result *res)
 {
         struct reading *next = &b->next;
         char path[ZNODE_PATH_SIZE];
@@ -224,7 +225,7 @@ static int read_members(struct board *b, const struct zk_result *res)
 static void on_listed(const struct zk_result *res, void *userdata)
 {
         struct watch *w = userdata;
-        struct board *b = w->board;
+        struct health_reports *b = w->health_reports;
 
         if (w->arming && res->r < 0)
                 w->armed = false;
@@ -237,12 +238,12 @@ static void on_watch(const char *path, void *userdata)
 
         (void)path;
         w->armed = false;
-        board_read(w->board);
+        health_reports_read(w->health_reports);
 }
 
 static void list_children(struct watch *w)
 {
-        struct board *b = w->board;
+        struct health_reports *b = w->health_reports;
 
         w->arming = !w->armed;
         if (zk_children(b->zk, b->loop, w->path, w->arming ? on_watch : NULL, on_listed, w) < 0) {
@@ -253,7 +254,7 @@ static void list_children(struct watch *w)
         b->pending++;
 }
 
-void board_read(struct board *b)
+void health_reports_read(struct health_reports *b)
 {
         b->read_again = b->pending > 0;
         if (b->read_again || b->closed)
@@ -263,43 +264,43 @@ void board_read(struct board *b)
         list_children(&b->brokers);
 }
 
-void board_retry(struct board *b)
+void health_reports_retry(struct health_reports *b)
 {
         if (b->failed && b->pending == 0)
-                board_read(b);
+                health_reports_read(b);
 }
 
-const struct health_member *board_members(const struct board *b, size_t *ret_n)
+const struct health_member *health_reports_members(const struct health_reports *b, size_t *ret_n)
 {
         *ret_n = b->last.n;
         return b->last.members;
 }
 
-int board_new(struct zk *zk, struct loop *loop, int32_t self, const char *listener, loop_task_fn on_read,
-              void *userdata, struct board **ret)
+int health_reports_new(struct zk *zk, struct loop *loop, int32_t self, const char *listener,
+                       loop_task_fn on_read, void *userdata, struct health_reports **ret)
 {
-        struct board *b = malloc(sizeof(*b));
+        struct health_reports *b = malloc(sizeof(*b));
 
         if (!b)
                 return -ENOMEM;
-        *b = (struct board){.zk = zk,
-                            .loop = loop,
-                            .self = self,
-                            .listener = listener,
-                            .on_read = on_read,
-                            .userdata = userdata,
-                            .brokers = {.board = b, .path = ZNODE_BROKER_IDS},
-                            .reports = {.board = b, .path = ZNODE_HEALTH}};
+        *b = (struct health_reports){.zk = zk,
+                                     .loop = loop,
+                                     .self = self,
+                                     .listener = listener,
+                                     .on_read = on_read,
+                                     .userdata = userdata,
+                                     .brokers = {.health_reports = b, .path = ZNODE_BROKER_IDS},
+                                     .reports = {.health_reports = b, .path = ZNODE_HEALTH}};
         *ret = b;
         return 0;
 }
 
-void board_close(struct board *b)
+void health_reports_close(struct health_reports *b)
 {
         b->closed = true;
 }
 
-struct board *board_free(struct board *b)
+struct health_reports *health_reports_free(struct health_reports *b)
 {
         if (!b)
                 return NULL;

@@ -1,4 +1,4 @@
-#include "backup/keeper.h"
+#include "backup/backup_updater.h"
 
 #include <errno.h>
 #include <stdatomic.h>
@@ -18,8 +18,8 @@
 #define MAX_RACES       100 /* for the lineage, in one pass; another broker has won each */
 #define RUN_THE_COMMAND "run stepdown recover-metadata with every broker's log directories"
 
-struct keeper {
-        struct keeper_options o;
+struct backup_updater {
+        struct backup_updater_options o;
         struct loop *loop;
         atomic_bool running, registered;
         _Atomic int64_t recovery_id;
@@ -30,7 +30,7 @@ struct keeper {
         _Atomic int32_t leader_epoch;
         atomic_bool due, znodes_stale;
 
-        /* On the keeper's thread. */
+        /* On the updater's thread. */
         struct zk_admin *admin;
         struct loop_timer *timer;
         struct mirror_sync sync;     /* the last one */
@@ -47,10 +47,10 @@ struct keeper {
 
 /* A result on its way between the threads. */
 struct message {
-        struct keeper *keeper;
+        struct backup_updater *backup_updater;
         struct loop_task task;
         uint64_t check; /* 0: it was not requested */
-        struct keeper_result result;
+        struct backup_updater_result result;
 };
 
 /* Once the broker has joined a cluster, a backup without an owner would pass for its own. */
@@ -63,8 +63,8 @@ static void set_aside(const char *dir, const char *why)
                      SL_STR("why", why), SL_STR("file", r < 0 ? BACKUP_FILE : BACKUP_FOREIGN_FILE));
 }
 
-void keeper_load(const struct keeper_options *o, const struct backup_finder *self, struct backup *ret,
-                 struct backup *ret_rival)
+void backup_updater_load(const struct backup_updater_options *o, const struct backup_finder *self,
+                         struct backup *ret, struct backup *ret_rival)
 {
         const char *dir;
 
@@ -84,7 +84,7 @@ void keeper_load(const struct keeper_options *o, const struct backup_finder *sel
         }
 }
 
-static int save(struct keeper *k)
+static int save(struct backup_updater *k)
 {
         cleanup_with(buf_donep) struct buf text = {0};
         int r = backup_format(&k->last, &text);
@@ -108,7 +108,7 @@ static void reading_done(struct reading *z)
 }
 
 /* Why the broker must not use this ZooKeeper, or NULL. */
-static const char *objection(struct keeper *k, const struct reading *z)
+static const char *objection(struct backup_updater *k, const struct reading *z)
 {
         enum backup_standing standing = backup_judge_both(&k->last, &k->rival, z->serial, &z->marks);
 
@@ -132,13 +132,13 @@ static const char *objection(struct keeper *k, const struct reading *z)
         return NULL;
 }
 
-static int judge(struct keeper *k, struct reading *z, struct keeper_result *ret)
+static int judge(struct backup_updater *k, struct reading *z, struct backup_updater_result *ret)
 {
         int r = backup_read_marks(k->admin, &z->marks)
                         ?: backup_read_serial(k->admin, k->o.broker_id, &z->serial);
         const char *why = r == 0 ? objection(k, z) : NULL;
 
-        ret->finding = why ? KEEPER_UNUSABLE : KEEPER_CURRENT;
+        ret->finding = why ? BACKUP_UPDATER_UNUSABLE : BACKUP_UPDATER_CURRENT;
         if (why)
                 reason_format(&ret->why, "%s", why);
         return r;
@@ -146,7 +146,7 @@ static int judge(struct keeper *k, struct reading *z, struct keeper_result *ret)
 
 /* The serial number also rises when only partition states have changed, so that the broker notices a restore
  * that brings back old ISRs. */
-static int raise_serial(struct keeper *k, const struct reading *z, int64_t *ret_ms)
+static int raise_serial(struct backup_updater *k, const struct reading *z, int64_t *ret_ms)
 {
         int64_t serial = MAX(z->serial, k->last.serial) + 1;
         int r = backup_write_serial(k->admin, k->o.broker_id, z->serial, serial, ret_ms);
@@ -156,7 +156,7 @@ static int raise_serial(struct keeper *k, const struct reading *z, int64_t *ret_
         return r;
 }
 
-static void keep_displaced(struct keeper *k)
+static void keep_displaced(struct backup_updater *k)
 {
         slog_warning("metadata-backup-kept",
                      "ZooKeeper's metadata may lack changes that this broker's backup has; keeping a copy of "
@@ -169,7 +169,7 @@ static void keep_displaced(struct keeper *k)
 
 /* Before the broker can lead, both ZooKeeper and its backup show on which branch of the history it runs. A
  * recovery needs that to tell which replicas can have the committed records. -ESTALE: check again. */
-static int record_start(struct keeper *k, struct reading *z)
+static int record_start(struct backup_updater *k, struct reading *z)
 {
         bool is_displaced =
                 backup_is_displaced(&k->last, &z->marks) || backup_is_displaced(&k->rival, &z->marks);
@@ -199,7 +199,7 @@ static int record_start(struct keeper *k, struct reading *z)
         return save(k);
 }
 
-static int run_check(struct keeper *k, struct keeper_result *ret)
+static int run_check(struct backup_updater *k, struct backup_updater_result *ret)
 {
         int r = -ESTALE;
 
@@ -207,7 +207,7 @@ static int run_check(struct keeper *k, struct keeper_result *ret)
                 cleanup_with(reading_done) struct reading z = {0};
 
                 r = judge(k, &z, ret);
-                if (r == 0 && ret->finding == KEEPER_CURRENT && !k->has_started)
+                if (r == 0 && ret->finding == BACKUP_UPDATER_CURRENT && !k->has_started)
                         r = record_start(k, &z);
         }
         return r;
@@ -216,7 +216,7 @@ static int run_check(struct keeper *k, struct keeper_result *ret)
 static void deliver(void *userdata)
 {
         cleanup_with(freep) struct message *m = userdata;
-        const struct keeper *k = m->keeper;
+        const struct backup_updater *k = m->backup_updater;
 
         if (k->running && m->check == 0)
                 k->o.on_unusable(m->result.why.text, k->o.userdata);
@@ -234,19 +234,19 @@ static void check(void *userdata)
 {
         struct message *m = userdata;
 
-        m->result.error = run_check(m->keeper, &m->result);
+        m->result.error = run_check(m->backup_updater, &m->result);
         if (m->result.error < 0)
-                m->result.finding = KEEPER_UNKNOWN;
-        post(m, m->keeper->o.loop, deliver);
+                m->result.finding = BACKUP_UPDATER_UNKNOWN;
+        post(m, m->backup_updater->o.loop, deliver);
 }
 
-int keeper_check(struct keeper *k)
+int backup_updater_check(struct backup_updater *k)
 {
         struct message *m = malloc(sizeof(*m));
 
         if (!m)
                 return -ENOMEM;
-        *m = (struct message){.keeper = k, .check = ++k->checks};
+        *m = (struct message){.backup_updater = k, .check = ++k->checks};
         k->registered = false;
         post(m, k->loop, check);
         return 0;
@@ -256,7 +256,7 @@ int keeper_check(struct keeper *k)
 
 static void schedule(void *userdata)
 {
-        struct keeper *k = userdata;
+        struct backup_updater *k = userdata;
 
         k->due = true;
         loop_timer_arm(k->timer, MAX(k->pause_until_ms - clock_mono_ms(), INT64_C(0)), 0);
@@ -264,7 +264,7 @@ static void schedule(void *userdata)
 
 static void on_mirror_changed(void *userdata)
 {
-        struct keeper *k = userdata;
+        struct backup_updater *k = userdata;
 
         if (mirror_version(k->o.mirror, MIRROR_ALL) <= k->sync.version)
                 return;
@@ -294,7 +294,7 @@ static bool shows_reassignment(const char *text)
 }
 
 /* A reassignment can end without a change of the replicas. Returns whether there is one. @c may be NULL. */
-static bool forget_reassignments(const struct keeper *k, struct mirror_core *c)
+static bool forget_reassignments(const struct backup_updater *k, struct mirror_core *c)
 {
         bool found = false;
         const char *path;
@@ -312,15 +312,15 @@ static bool forget_reassignments(const struct keeper *k, struct mirror_core *c)
 }
 
 struct outdated {
-        struct keeper *keeper;
+        struct backup_updater *backup_updater;
         const struct backup_marks *marks; /* NULL: everything is */
 };
 
-/* On the mirror's thread, while the keeper's waits. */
+/* On the mirror's thread, while the updater's thread waits. */
 static void forget_outdated(struct mirror_core *c, void *userdata)
 {
         const struct outdated *o = userdata;
-        struct keeper *k = o->keeper;
+        struct backup_updater *k = o->backup_updater;
 
         k->cached_assignments = k->o.each_reassigned(k->cached_assignments, forget_topic, c, k->o.userdata);
         (void)forget_reassignments(k, c);
@@ -331,7 +331,7 @@ static void forget_outdated(struct mirror_core *c, void *userdata)
 }
 
 /* It fails while a missing znode cannot be marked, and so the backup keeps the proof that it existed. */
-static int copy_mirror(struct keeper *k, struct outdated *o, struct backup *ret)
+static int copy_mirror(struct backup_updater *k, struct outdated *o, struct backup *ret)
 {
         int r;
 
@@ -347,7 +347,7 @@ static int copy_mirror(struct keeper *k, struct outdated *o, struct backup *ret)
 }
 
 /* No part of the result is older than the content that @marks records. */
-static int read_content(struct keeper *k, const struct backup_marks *marks, struct backup *ret)
+static int read_content(struct backup_updater *k, const struct backup_marks *marks, struct backup *ret)
 {
         int r = copy_mirror(k, &(struct outdated){k, marks}, ret);
 
@@ -361,7 +361,7 @@ static int read_content(struct keeper *k, const struct backup_marks *marks, stru
 /* Makes @marks a lineage that records the content of @read, which was read after @marks. The write succeeds
  * only if no other broker has recorded anything meanwhile, so a later step never has older content. -ESTALE:
  * one has recorded other content, which may be newer. */
-static int record_content(struct keeper *k, struct backup_marks *marks, const struct backup *read)
+static int record_content(struct backup_updater *k, struct backup_marks *marks, const struct backup *read)
 {
         const int64_t digest = backup_content_digest(read), change = marks->lineage.change.number;
 
@@ -380,7 +380,7 @@ static int record_content(struct keeper *k, struct backup_marks *marks, const st
         return 0;
 }
 
-static int take_content(struct keeper *k, struct backup *read, int64_t read_ms)
+static int take_content(struct backup_updater *k, struct backup *read, int64_t read_ms)
 {
         int r = leftover_note_retired(&k->last, k->o.broker_id, read->znodes);
 
@@ -397,7 +397,7 @@ static int take_content(struct keeper *k, struct backup *read, int64_t read_ms)
 }
 
 /* The content and the lineage of a backup change together. */
-static int renew(struct keeper *k, struct reading *z, int64_t began_ms)
+static int renew(struct backup_updater *k, struct reading *z, int64_t began_ms)
 {
         cleanup_with(backup_done) struct backup read = {0};
         bool is_reassigning = forget_reassignments(k, NULL);
@@ -429,7 +429,7 @@ static int renew(struct keeper *k, struct reading *z, int64_t began_ms)
 }
 
 /* A restored ZooKeeper that still knows the broker's session accepts it again, so every pass checks first. */
-static int run_pass(struct keeper *k, int64_t began_ms)
+static int run_pass(struct backup_updater *k, int64_t began_ms)
 {
         cleanup_with(freep) struct message *m = calloc(1, sizeof(*m));
         cleanup_with(reading_done) struct reading z = {0};
@@ -437,9 +437,9 @@ static int run_pass(struct keeper *k, int64_t began_ms)
 
         if (r < 0)
                 return r;
-        if (m->result.finding == KEEPER_CURRENT)
+        if (m->result.finding == BACKUP_UPDATER_CURRENT)
                 return renew(k, &z, began_ms);
-        m->keeper = k;
+        m->backup_updater = k;
         post(TAKE_PTR(m), k->o.loop, deliver);
         return 0;
 }
@@ -447,7 +447,7 @@ static int run_pass(struct keeper *k, int64_t began_ms)
 static int on_timer(struct loop *l, void *userdata)
 {
         int64_t began_ms = clock_mono_ms(), pause_ms;
-        struct keeper *k = userdata;
+        struct backup_updater *k = userdata;
         int r;
 
         (void)l;
@@ -469,26 +469,26 @@ static int on_timer(struct loop *l, void *userdata)
         return 0;
 }
 
-static void request_pass(struct keeper *k)
+static void request_pass(struct backup_updater *k)
 {
         if (k->running && !atomic_exchange(&k->due, true) && loop_post(k->loop, schedule, k) < 0)
                 k->due = false;
 }
 
-void keeper_resume(struct keeper *k)
+void backup_updater_resume(struct backup_updater *k)
 {
         k->znodes_stale = true;
         k->registered = true;
         request_pass(k);
 }
 
-int64_t keeper_recovery_id(const struct keeper *k)
+int64_t backup_updater_recovery_id(const struct backup_updater *k)
 {
         return k->recovery_id;
 }
 
-void keeper_note_states(struct keeper *k, uint64_t states_version, uint64_t assignments_version,
-                        int32_t highest_leader_epoch)
+void backup_updater_note_states(struct backup_updater *k, uint64_t states_version,
+                                uint64_t assignments_version, int32_t highest_leader_epoch)
 {
         if (states_version == k->states_version)
                 return;
@@ -502,7 +502,7 @@ void keeper_note_states(struct keeper *k, uint64_t states_version, uint64_t assi
 
 /* --- life --- */
 
-static int add_writers(struct keeper *k)
+static int add_writers(struct backup_updater *k)
 {
         size_t n = 0;
         int r = 0;
@@ -521,15 +521,16 @@ static int add_writers(struct keeper *k)
         return r;
 }
 
-int keeper_new(const struct keeper_options *o, struct backup *last, struct backup *rival, struct keeper **ret)
+int backup_updater_new(const struct backup_updater_options *o, struct backup *last, struct backup *rival,
+                       struct backup_updater **ret)
 {
-        struct keeper *k = malloc(sizeof(*k));
+        struct backup_updater *k = malloc(sizeof(*k));
         struct uuid writer = {0};
         int r;
 
         if (!k)
                 return -ENOMEM;
-        *k = (struct keeper){.o = *o, .last = *last, .rival = *rival, .running = true};
+        *k = (struct backup_updater){.o = *o, .last = *last, .rival = *rival, .running = true};
         *last = *rival = (struct backup){0};
         r = uuid_random(&writer) ?: add_writers(k);
         lineage_name_writer(o->broker_id, &writer, k->writer);
@@ -543,14 +544,14 @@ int keeper_new(const struct keeper_options *o, struct backup *last, struct backu
                 r = loop_thread_start(k->loop);
         if (r == 0)
                 mirror_listen(o->mirror, MIRROR_ALL, k->loop, on_mirror_changed, k);
-        *ret = r < 0 ? keeper_free(k) : k;
+        *ret = r < 0 ? backup_updater_free(k) : k;
         return r;
 }
 
 /* A change from just before the stop must not be missing from the backup. */
 static void finish(void *userdata)
 {
-        struct keeper *k = userdata;
+        struct backup_updater *k = userdata;
 
         if (k->due && k->flushes)
                 (void)on_timer(k->loop, k);
@@ -558,7 +559,7 @@ static void finish(void *userdata)
         loop_stop(k->loop);
 }
 
-void keeper_stop(struct keeper *k, bool flushes)
+void backup_updater_stop(struct backup_updater *k, bool flushes)
 {
         struct loop_task last = {.fn = finish, .userdata = k};
 
@@ -569,7 +570,7 @@ void keeper_stop(struct keeper *k, bool flushes)
         loop_thread_join(k->loop);
 }
 
-struct keeper *keeper_free(struct keeper *k)
+struct backup_updater *backup_updater_free(struct backup_updater *k)
 {
         if (!k)
                 return NULL;
