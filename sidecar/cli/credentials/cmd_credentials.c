@@ -242,7 +242,8 @@ const struct cli_verb cli_verb_credentials = {
         .name = "credentials",
         .synopsis = "--dir DIR [OPTIONS]",
         .summary = "create a cluster's certificates and passwords",
-        .details = "Run it again to add hosts, and to renew certificates in their last 60 days. It never "
+        .details = "Run it again to add hosts, and to renew every host's certificate in its last 60 days. It "
+                   "never "
                    "replaces the CA or a password.",
         .examples = "stepdown credentials --dir credentials --hosts b1,b2,b3\n"
                     "stepdown credentials --dir credentials --namespace streams",
