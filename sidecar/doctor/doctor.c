@@ -62,6 +62,13 @@ static void on_surveyed(const struct host_report *report, void *userdata)
         struct driver_request request = {
                 .op = DRIVER_CHECK, .broker = d->findings.broker, .host = report->stop};
 
+        if (d->config->broker_kind == BROKER_STEPDOWN)
+                doctor_judge_voters(report->absent.text, &d->findings);
+        /* Only a hook under systemd notices a reboot. */
+        if (!d->host.unit) {
+                finish(d);
+                return;
+        }
         d->shared = *report;
         request.host.scope = HOST_GOES_DOWN;
         if (report->stop.n_neighbours == 0 || query_send(d->client, &request, on_host_checked, d, NULL) < 0)
@@ -76,10 +83,12 @@ static bool identity_failed(const struct findings *f)
         return false;
 }
 
-/* Only a hook under systemd notices a reboot. With a wrong ID, the real node would seem to be a second. */
+/* With a wrong ID, the real node would seem to be a second. */
 static void survey_host(struct doctor *d)
 {
-        if (!d->host.unit || d->findings.broker < 0 || identity_failed(&d->findings)) {
+        bool is_needed = d->host.unit || d->config->broker_kind == BROKER_STEPDOWN;
+
+        if (!is_needed || d->findings.broker < 0 || identity_failed(&d->findings)) {
                 finish(d);
                 return;
         }

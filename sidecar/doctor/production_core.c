@@ -73,6 +73,15 @@ void doctor_judge_redundancy(const struct cluster_doc *cluster, const char *why,
         judge_ensemble(cluster->zookeeper_connect, f);
 }
 
+void doctor_judge_voters(const char *absent, struct findings *f)
+{
+        /* The others may still have a quorum, so nothing else shows that the next failure would end it. */
+        if (is_set(absent))
+                findings_add(f, "zookeeper", FINDING_WARNING,
+                             "start each of these servers, or read its log and that of any tunnel to it",
+                             "ZooKeeper has no voting server at %.600s", absent);
+}
+
 void doctor_judge_admin_access(const struct http_identity *accepted, struct findings *f)
 {
         if (!is_set(accepted->token) && !is_set(accepted->cert))

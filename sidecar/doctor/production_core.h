@@ -5,6 +5,8 @@
 #include "doctor/findings.h"
 #include "driver/documents.h"
 
+/* Warns of "zookeeper" if @absent lists the addresses of servers that do not vote. */
+void doctor_judge_voters(const char *absent, struct findings *f);
 /* Warns of "racks" and "zookeeper". If @cluster is NULL, both are unknown for the reason @why. */
 void doctor_judge_redundancy(const struct cluster_doc *cluster, const char *why, struct findings *f);
 /* Warns of "admin_token" if @accepted, with which the controller has authorized a drain request, has no

@@ -108,6 +108,8 @@ static void report(struct host_survey *s, int error)
 
         if (!s->has_no_zookeeper)
                 r.stop.ensemble = ensemble_judge(&s->layout.ensemble, &r.text);
+        if (error == 0)
+                ensemble_name_absent(&s->layout.ensemble, &r.absent);
         /* Without ZooKeeper there is no controller either, so waiting for its list would hide the cause. */
         if (error < 0 || (s->listed_ms == 0 && r.stop.ensemble != ENSEMBLE_STOPPED)) {
                 s->listed_ms = 0;

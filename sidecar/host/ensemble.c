@@ -9,6 +9,7 @@
 
 #define FRAME_BYTES 8192
 #define DATA_OFFSET 20 /* in a response to getData: after xid, zxid, error code and length */
+#define ID_OFFSET   8  /* of a new session's ID: after the protocol version and the timeout */
 
 /* Requests in ZooKeeper's client protocol, each after its length. They never vary. */
 static const char open_session[] = "\0\0\0\x2c"
@@ -127,6 +128,27 @@ static bool read_voters(const struct ensemble_server *server, struct ensemble *e
         return done;
 }
 
+/* A server puts the low byte of its own ID into the first byte of every session ID. 0 if it opens none. */
+static uint8_t read_id_byte(const struct ensemble_server *server)
+{
+        struct addrinfo *found = resolve(server);
+        uint8_t id_byte = 0;
+
+        if (!found)
+                return 0;
+        for (const struct addrinfo *a = found; a && id_byte == 0; a = a->ai_next) {
+                cleanup_with(closep) int fd = connect_address(a);
+                char frame[FRAME_BYTES];
+
+                if (fd < 0 || exchange(fd, open_session, frame) <= ID_OFFSET)
+                        continue;
+                id_byte = (uint8_t)frame[ID_OFFSET];
+                (void)exchange(fd, close_session, frame); /* otherwise the session expires */
+        }
+        freeaddrinfo(found);
+        return id_byte;
+}
+
 static bool sees_server_process(void)
 {
         json_auto_t *processes = host_processes();
@@ -146,5 +168,10 @@ void ensemble_survey(struct ensemble *e, bool with_voters)
                 s->state = ensemble_ask_server(s);
                 if (with_voters && s->state >= SERVER_CONCEALED && s->state != SERVER_STANDALONE)
                         with_voters = !read_voters(s, e);
+        }
+        for (struct ensemble_server *s = e->servers; s < e->servers + e->n_servers; s++) {
+                bool is_tunnel = s->place == PLACE_LOOPBACK && s->state == SERVER_VOTES;
+
+                s->id_byte = is_tunnel && ensemble_needs_ids(e) ? read_id_byte(s) : 0;
         }
 }

@@ -136,6 +136,56 @@ static struct census take_census(const struct ensemble *e)
         return c;
 }
 
+bool ensemble_needs_ids(const struct ensemble *e)
+{
+        const struct tally tunnels = take_census(e).at[PLACE_LOOPBACK];
+
+        return e->n_voters > 0 && tunnels.serving < tunnels.listed;
+}
+
+void ensemble_name_absent(const struct ensemble *e, struct reason *ret)
+{
+        ret->text[0] = '\0';
+        for (const struct ensemble_server *s = e->servers; s < e->servers + e->n_servers; s++) {
+                size_t len = strlen(ret->text);
+
+                /* An observer has no vote by design, and a server without `srvr` may have one. */
+                if (s->state < SERVER_CONCEALED || (s->state == SERVER_STANDALONE && e->n_servers > 1))
+                        (void)snprintf(ret->text + len, sizeof(ret->text) - len, "%s%s:%u", len ? ", " : "",
+                                       s->host, s->port);
+        }
+}
+
+/* Only the low byte of an ID is known, so every voter that shares it must be on another host. */
+static bool is_voter_elsewhere(const struct ensemble *e, uint8_t id_byte)
+{
+        bool found = false;
+
+        for (int i = 0; id_byte != 0 && i < e->n_voters; i++) {
+                if ((uint8_t)e->groups.voters[i].id != id_byte)
+                        continue;
+                if (e->voters[i].place != PLACE_ELSEWHERE)
+                        return false;
+                found = true;
+        }
+        return found;
+}
+
+/* How many different voters of other hosts are proven to serve behind loopback addresses. */
+static int count_tunnelled(const struct ensemble *e)
+{
+        bool counted[UINT8_MAX + 1] = {false};
+        int n = 0;
+
+        for (const struct ensemble_server *s = e->servers; s < e->servers + e->n_servers; s++) {
+                if (s->place != PLACE_LOOPBACK || s->state != SERVER_VOTES || counted[s->id_byte])
+                        continue;
+                counted[s->id_byte] = true;
+                n += is_voter_elsewhere(e, s->id_byte);
+        }
+        return n;
+}
+
 /* How many voters this host has, or -1 if that is unknown. */
 static int count_voters_here(const struct ensemble *e, const struct census *c)
 {
@@ -215,11 +265,11 @@ enum host_ensemble ensemble_judge(const struct ensemble *e, struct reason *ret_t
         const struct tally *local = &c.at[PLACE_HERE], *loopback = &c.at[PLACE_LOOPBACK],
                            *remote = &c.at[PLACE_ELSEWHERE];
         int here = count_voters_here(e, &c), voters = e->n_voters ?: c.listed, needed = voters / 2 + 1;
-        /* It is unknown which loopback address is this host's server, so one that serves is taken for it. */
+        /* Unless its ID proves otherwise, a loopback address that serves is taken for this host's server. */
         int here_by_loopback = MIN(here - local->listed, loopback->listed);
         int here_unlisted = here - local->listed - here_by_loopback;
         int unlisted = MAX(voters - c.listed - here_unlisted, 0);
-        int remaining = remote->serving + MAX(loopback->serving - here_by_loopback, 0);
+        int remaining = remote->serving + MAX(loopback->serving - here_by_loopback, count_tunnelled(e));
         int unknown = remote->unknown + loopback->unknown + c.at[PLACE_UNKNOWN].serving;
         bool has_stopped =
                 local->running + loopback->running + here_unlisted == 0 && !may_vote_unseen(e, remaining);

@@ -25,6 +25,7 @@ struct ensemble {
                 uint16_t port;
                 enum place place;
                 enum server_state state;
+                uint8_t id_byte;      /* the low byte of its server ID; 0: unknown */
         } servers[ENSEMBLE_MAX],      /* of zookeeper.connect */
                 voters[ENSEMBLE_MAX]; /* of the ensemble's own configuration; only `host` and `place` */
         int n_servers, n_voters;      /* 0: unknown */
@@ -39,6 +40,11 @@ void ensemble_parse_connect(const char *text, struct ensemble *e);
  * might change the quorum, leaves them unknown. */
 void ensemble_parse_config(const char *text, struct ensemble *e);
 enum server_state ensemble_parse_srvr(const char *response);
+
+/* Whether the judgement depends on which servers are behind the loopback addresses. */
+bool ensemble_needs_ids(const struct ensemble *e);
+/* Lists the addresses of the servers that are out of the quorum. The text is empty if there are none. */
+void ensemble_name_absent(const struct ensemble *e, struct reason *ret);
 
 /* *@ret_text explains the result to an operator; it is empty for ENSEMBLE_UNAFFECTED. */
 enum host_ensemble ensemble_judge(const struct ensemble *e, struct reason *ret_text);

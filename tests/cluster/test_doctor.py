@@ -101,5 +101,27 @@ class Doctor(ClusterCase):
         self.assertEqual(self.failures(), {"configuration"})
 
 
+class DeadAddressCluster(c.Cluster):
+    dead = None
+
+    def zookeeper_for(self, broker):
+        self.dead = self.dead or f"127.0.0.1:{c.free_port()}"
+        return f"{self.dead},{self.zookeeper}"
+
+
+class Voters(ClusterCase):
+    brokers = 1
+    sidecars = False
+    cluster_class = DeadAddressCluster
+
+    def test_a_server_that_does_not_vote_is_named_without_systemd_too(self):
+        broker = self.cluster.brokers[0]
+        broker.configure_sidecar({"broker.unit": ""})
+        report = json.loads(self.cluster.client("doctor", "--json", "--config", broker.dir / "sidecar.yaml").stdout)
+        (finding,) = (f for f in report["findings"] if f["name"] == "zookeeper")
+        self.assertEqual(finding["result"], "warning")
+        self.assertIn(f"no voting server at {self.cluster.dead}", finding["message"])
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "doctor/production_core.h"
 #include "doctor/shutdown_core.h"
 #include "host/ensemble.h"
 #include "host/neighbours_core.h"
@@ -87,6 +88,61 @@ static void an_ensemble_survives_only_by_voters_that_serve_elsewhere(void **stat
                 if (judge(rows[i].servers, rows[i].voters) != rows[i].result)
                         fail_msg("%s with voters %s: %d", rows[i].servers, rows[i].voters,
                                  judge(rows[i].servers, rows[i].voters));
+}
+
+/* Server 1 is this host's. Each tunnel in @ids leads to the voter with that digit, to one that hides its ID
+ * (0), or to none (-). */
+static enum host_ensemble judge_tunnels(const char *ids, const char *config)
+{
+        struct ensemble e = {0};
+        struct reason text;
+
+        ensemble_parse_config(config, &e);
+        for (int i = 0; i < e.n_voters; i++)
+                e.voters[i].place = i == 0 ? PLACE_HERE : PLACE_ELSEWHERE;
+        for (; *ids; ids++)
+                e.servers[e.n_servers++] =
+                        (struct ensemble_server){.place = PLACE_LOOPBACK,
+                                                 .state = *ids == '-' ? SERVER_SILENT : SERVER_VOTES,
+                                                 .id_byte = *ids == '-' ? 0 : (uint8_t)(*ids - '0')};
+        assert_true(ensemble_needs_ids(&e));
+        return ensemble_judge(&e, &text);
+}
+
+static void a_tunnel_leads_to_another_host_only_if_the_servers_id_proves_it(void **state)
+{
+        static const char three[] = "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2";
+        static const char same_byte[] = "server.258=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2";
+
+        (void)state;
+        assert_int_equal(judge_tunnels("-23", three), ENSEMBLE_SURVIVES);
+        assert_int_equal(judge_tunnels("12-", three), ENSEMBLE_AT_RISK);
+        assert_int_equal(judge_tunnels("-20", three), ENSEMBLE_AT_RISK);
+        assert_int_equal(judge_tunnels("-22", three), ENSEMBLE_AT_RISK);
+        assert_int_equal(judge_tunnels("-24", three), ENSEMBLE_AT_RISK);
+        assert_int_equal(judge_tunnels("-23", same_byte), ENSEMBLE_AT_RISK);
+}
+
+static void the_doctor_names_each_server_that_does_not_vote(void **state)
+{
+        struct findings f = {0};
+        struct ensemble e = {0};
+        struct reason absent;
+
+        (void)state;
+        ensemble_parse_connect("a:1,b:1,c:1,d:1,e:1,f:1,g:1", &e);
+        for (int i = 0; i < e.n_servers; i++)
+                e.servers[i].state = SERVER_VOTES;
+        ensemble_name_absent(&e, &absent);
+        doctor_judge_voters(absent.text, &f);
+        assert_int_equal(f.n, 0);
+
+        for (int i = 0; i < e.n_servers; i++)
+                e.servers[i].state = (enum server_state)i;
+        ensemble_name_absent(&e, &absent);
+        doctor_judge_voters(absent.text, &f);
+        assert_string_equal(absent.text, "a:1, b:1, c:1, f:1");
+        assert_int_equal(findings_count(&f, FINDING_WARNING), 1);
 }
 
 /* Server 1 is this host's. @states has a letter for each server, as above. */
@@ -309,6 +365,8 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(only_a_refusal_shows_that_a_local_server_has_stopped),
                 cmocka_unit_test(an_ensemble_survives_only_by_voters_that_serve_elsewhere),
+                cmocka_unit_test(a_tunnel_leads_to_another_host_only_if_the_servers_id_proves_it),
+                cmocka_unit_test(the_doctor_names_each_server_that_does_not_vote),
                 cmocka_unit_test(groups_and_weights_decide_the_quorum),
                 cmocka_unit_test(zookeepers_texts_name_servers_and_voters),
                 cmocka_unit_test(a_configuration_counts_only_where_the_address_says_nothing),
