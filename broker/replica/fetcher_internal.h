@@ -43,12 +43,13 @@ struct fetch_lane { /* a connection with one session (KIP-227) */
         struct fetcher *f;
         enum fetch_lane_id id;
         struct kclient *client;
-        int32_t session_id; /* 0: none */
-        int32_t lost_id;    /* of the one before, which the leader is to close; 0: none */
-        int32_t epoch;      /* of its next request */
-        bool refused;       /* the leader has no sessions, or none left: each request names everything */
-        bool by_name;       /* some topic has no id */
-        bool must_begin;    /* what the leader's session holds is in doubt */
+        int32_t session_id;  /* 0: none */
+        int32_t lost_id;     /* of the one before, which the leader is to close; 0: none */
+        int32_t epoch;       /* of its next request */
+        bool refused;        /* the leader has no sessions, or none left: each request names everything */
+        bool by_name;        /* some topic has no id */
+        bool must_begin;     /* what the leader's session holds is in doubt */
+        bool got_duplicates; /* since the latest request, a response had records from an earlier position */
         uint32_t number, generation; /* of the latest request; of the session */
         int n_in_flight;
         int32_t failures;     /* in a row */

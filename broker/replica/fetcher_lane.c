@@ -286,6 +286,7 @@ static void become_members(struct fetch_lane *lane)
 {
         lane->number++;
         lane->n_in_flight++;
+        lane->got_duplicates = false;
         if (lane->session_id != 0)
                 lane->epoch = lane->epoch == INT32_MAX ? 1 : lane->epoch + 1;
         list_for_each_safe (it, next, &lane->ready) {
@@ -333,6 +334,11 @@ static bool may_send(const struct fetch_lane *lane)
         /* The request in flight has the whole allowance, and the leader responds as soon as its own throttle
          * allows. A second request would only end that wait early. */
         if (lane->id == LANE_THROTTLED)
+                return false;
+        /* A request that overlaps a response with records gets those records again. If each response caused
+         * another such request, the link would carry everything twice for as long as it is busy. The request
+         * in flight overlaps one too, so it does not wait at the leader. */
+        if (lane->got_duplicates)
                 return false;
         return lane->session_id != 0 && lane->n_in_flight < MAX_IN_FLIGHT && !list_empty(&lane->ready);
 }
@@ -495,6 +501,8 @@ static void on_partitions(const struct sent *sent, const struct fetch_response *
 
                         if (e && covers(sent, e))
                                 on_partition(e, a);
+                        else if (e && a->records.len > 0)
+                                sent->lane->got_duplicates = true;
                 }
         }
 }

@@ -111,7 +111,8 @@ void write_window_on_lap(struct write_window *w, const struct leader *l, int32_t
         int64_t took_ms = now_ms - lap->began_ms;
         /* Producers that are not held back already would only fill their buffers, and then time out. */
         bool is_saturated = now_ms < w->saturated_until_ms;
-        bool gains_alone = lap->written < lap->copied - lap->copied / 4;
+        /* A steady producer that uses most of a link looks saturated too, but it leaves the rest free. */
+        bool gains_alone = lap->written < lap->copied - lap->copied / 10;
         /* A slow follower would hold the producers to its own pace, first here and then in the ISR. */
         bool is_slow = lap->written > lap->copied + lap->copied / 2;
         /* The producers pay for twice as long as a lap takes, so that must be bounded. */

@@ -60,13 +60,13 @@ void let_go(struct exchange *x)
         (void)replica_response_free(r);
 }
 
-struct exchange *held_answer(struct peer *p)
+struct exchange *held_answer(struct peer *p, int index)
 {
         struct exchange *x = NULL;
 
         for (int64_t end_ms = clock_mono_ms() + DEADLINE_MS; !x && clock_mono_ms() < end_ms; usleep(500)) {
                 pthread_mutex_lock(&p->node.lock);
-                x = TAKE_PTR(p->held[0]);
+                x = TAKE_PTR(p->held[index]);
                 pthread_mutex_unlock(&p->node.lock);
         }
         assert_non_null(x);

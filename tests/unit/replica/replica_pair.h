@@ -44,8 +44,8 @@ int pair_setup(void **state);
 int pair_teardown(void **state);
 
 void let_go(struct exchange *x);
-/* The first answer that is held from now on. */
-struct exchange *held_answer(struct peer *p);
+/* Awaits a held response, in the order in which they were made. */
+struct exchange *held_answer(struct peer *p, int index);
 /* Of fetches. false: those that are held go, too. */
 void hold_answers(struct peer *p, bool holds);
 void open_server(struct peer *p);

@@ -284,7 +284,7 @@ static void an_answer_to_an_earlier_question_cuts_nothing(void **state)
         }
         hold_answers(leader, true);
         write_one(&leader->node, 1, 1, KAFKA_NONE);
-        x = held_answer(leader);
+        x = held_answer(leader, 0);
         n = atomic_load(&leader->n_requests);
         assign(t, 0, 1, 2);
         while (atomic_load(&leader->n_requests) == n)
@@ -305,6 +305,45 @@ static void an_answer_to_an_earlier_question_cuts_nothing(void **state)
         info(&t->peers[1].node, 0, &i);
         assert_int_equal(i.end_offset, 1);
         hold_answers(leader, false);
+}
+
+static int fetches_in_flight;
+
+static void count_fetches(void *userdata)
+{
+        struct node *n = userdata;
+        cleanup_with(partition_unrefp) struct partition *p = replica_find(n->rm, wire_str(TOPIC), 0);
+
+        fetches_in_flight = p->fetch->f->lanes[p->fetch->lane].n_in_flight;
+}
+
+static void fetches_stop_overlapping_once_a_response_repeats_records(void **state)
+{
+        struct pair *t = *state;
+        struct peer *leader = &t->peers[0];
+        struct node *follower = &t->peers[1].node;
+        struct exchange *first, *second;
+
+        for (int32_t p = 0; p < 2; p++) {
+                assign(t, p, 1, 1);
+                write_one(&leader->node, p, -1, KAFKA_NONE);
+                await_end(follower, p, 1, 1);
+        }
+        hold_answers(leader, true);
+        write_one(&leader->node, 1, 1, KAFKA_NONE);
+        first = held_answer(leader, 0);
+        write_one(&leader->node, 0, 1, KAFKA_NONE);
+        assign(t, 2, 1, 1); /* a new partition causes a second fetch */
+        second = held_answer(leader, 1);
+
+        let_go(first);
+        let_go(second);
+        await_end(follower, 0, 2, 1);
+        assert_int_equal(loop_call(follower->rm->replication, count_fetches, follower), 0);
+        assert_int_equal(fetches_in_flight, 1);
+        hold_answers(leader, false);
+        await_end(follower, 0, 2, 2);
+        await_end(follower, 1, 2, 2);
 }
 
 static void a_follower_that_diverged_cuts_its_log(void **state)
@@ -759,6 +798,7 @@ int main(void)
                 TEST(apache_kafka_is_asked_as_often_as_ever),
                 TEST(who_wants_many_bytes_at_once_waits_no_longer_than_ever),
                 TEST(an_answer_to_an_earlier_question_cuts_nothing),
+                TEST(fetches_stop_overlapping_once_a_response_repeats_records),
                 TEST(a_follower_that_diverged_cuts_its_log),
                 TEST(who_cut_its_log_is_caught_up_without_new_records),
                 TEST(who_is_far_behind_does_not_starve_the_others),

@@ -321,6 +321,7 @@ static void only_a_follower_that_keeps_pace_slows_the_producers_down(void **stat
         (void)state;
         expect_full_speed(2000, 5, 60000);                        /* it is slow */
         expect_full_speed(10000, 20, 9000);                       /* it gains on them */
+        expect_full_speed(10000, 12, 30000);                      /* they use five sixths of its link */
         expect_full_speed(LAG_MAX_MS + 5000, 10, 4 * LAG_MAX_MS); /* it is too far behind */
 }
 
