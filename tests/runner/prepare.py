@@ -9,7 +9,7 @@ from results import SKIP_STATUS
 match sys.argv[1:]:
     case ["release" | "releases" as which]:
         try:
-            for commit in release.COMMITS if which == "releases" else (release.COMMITS[0], release.COMMITS[-1]):
+            for commit in release.COMMITS if which == "releases" else (release.COMMITS[0], *release.COMMITS[-2:]):
                 release.build(commit)
         except release.NoHistoryError as error:
             print(error)

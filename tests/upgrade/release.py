@@ -12,7 +12,8 @@ FOURTH = "7eaedc9dce18e124fb517c2c79013e942508a25a"  # format version 4
 FIFTH = "50c0886baca34033d539048019925e793855a63a"  # format version 5
 SIXTH = "201389ed816d2b52e4299a3201e093bcdec94e07"  # format version 6
 SEVENTH = "1e0c0c237c7b86fd427185aee42f23675d7b1fc0"  # format version 7
-COMMITS = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH)
+EIGHTH = "5efc8057e936bcff534ab46caddafc801a7752c8"  # format version 8
+COMMITS = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH)
 PROGRAMS = ("broker/stepdown-broker", "broker/cli/stepdown", "sidecar/stepdown-sidecar")
 CCACHE = (c.SUPPORT / "setup", "ccache")
 

@@ -268,5 +268,9 @@ class RollingUpgradeFromSeventhRelease(RollingUpgradeFromSecondRelease):
     commit = release.SEVENTH
 
 
+class RollingUpgradeFromEighthRelease(RollingUpgradeFromSecondRelease):
+    commit = release.EIGHTH
+
+
 if __name__ == "__main__":
     unittest.main()
