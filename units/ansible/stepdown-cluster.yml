@@ -1,6 +1,6 @@
 ---
 # Sets up or updates a secured cluster on Debian hosts. See docs/operating/production.md.
-- name: Install, configure and start
+- name: Set up what is new or out of service
   hosts: brokers:zookeeper
   become: true
   gather_facts: false
@@ -14,7 +14,7 @@
   any_errors_fatal: true
   serial: 1
   tasks:
-    - name: Restart this host's outdated units
+    - name: Take this host's turn
       ansible.builtin.import_role:
         name: stepdown_cluster
         tasks_from: restart

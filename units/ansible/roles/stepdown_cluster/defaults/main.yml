@@ -1,6 +1,7 @@
 ---
 # Directories on the control node: that of `stepdown credentials`, and one with one version of both .deb files.
-stepdown_credentials: "{{ inventory_dir }}/credentials"
+# The first is `credentials` beside an inventory file, or `.credentials` in an inventory directory.
+stepdown_credentials: "{{ stepdown_default_credentials }}"
 stepdown_packages: "{{ inventory_dir }}/packages"
 # Further or different keys of stepdown-broker.yaml(5), stepdown-sidecar.yaml(5) and zoo.cfg.
 stepdown_settings: {}

@@ -23,6 +23,11 @@
       stepdown credentials --dir {{ stepdown_credentials | quote }} --hosts {{ stepdown_members | sort | join(',') }}
     quiet: true
 
+- name: Warn of passwords that Ansible reads as an inventory
+  ansible.builtin.debug:
+    msg: Ansible lists the passwords in {{ stepdown_credentials }} as hosts. Rename that directory to .credentials.
+  when: stepdown_inventory_is_directory and stepdown_credentials == inventory_dir + '/credentials'
+
 # Other passwords would lock the brokers out, and another ensemble could lose the metadata.
 - name: Check that the host is new or belongs to this cluster
   ansible.builtin.shell:

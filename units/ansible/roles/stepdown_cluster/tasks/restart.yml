@@ -1,37 +1,68 @@
 ---
-- name: List the outdated units
-  ansible.builtin.script: outdated-units
-  register: stepdown_outdated
-  check_mode: false
-  changed_when: false
+# A running host gets its files and packages only here, so that a bad change stops at the first host.
+- name: Compare the files
+  ansible.builtin.import_tasks: compare.yml
 
-# A broker keeps its session through these.
-- name: Restart the tunnel and the sidecar
-  ansible.builtin.systemd:
-    name: "{{ item }}"
-    state: restarted
-  loop: "{{ stepdown_outdated.stdout_lines | select('in', ['stunnel@zookeeper', 'stepdown-sidecar']) | list }}"
+- name: Update the tunnel
+  ansible.builtin.import_tasks: tunnel.yml
+  when: "'stunnel@zookeeper' in stepdown_restarts"
 
-- name: Restart ZooKeeper
-  when: "'zookeeper' in stepdown_outdated.stdout_lines"
-  vars:
-    stepdown_own_port: "{{ stepdown_tunnel_ports[stepdown_servers.index(inventory_hostname)] }}"
+- name: Update ZooKeeper
+  when: "'zookeeper' in stepdown_restarts"
   block:
     - name: Wait until all other servers are in the quorum
       ansible.builtin.script: await-ensemble {{ stepdown_deadline_seconds | int }} {{ stepdown_tunnel_ports | difference([stepdown_own_port]) | join(' ') }}
       changed_when: false
 
-    - name: Restart the server
+    - name: Update the server
+      ansible.builtin.import_tasks: zookeeper.yml
+
+- name: Wait until this host's ZooKeeper server votes
+  ansible.builtin.script: await-ensemble {{ stepdown_deadline_seconds | int }} {{ stepdown_own_port }}
+  when: inventory_hostname in stepdown_servers
+  changed_when: false
+
+- name: Update the broker's packages and files
+  ansible.builtin.import_tasks: broker.yml
+  when: inventory_hostname in stepdown_brokers
+
+- name: Report the restarts that check mode skips
+  ansible.builtin.debug:
+    msg: The playbook would restart {{ stepdown_skipped | sort | join(', ') }}.
+  vars:
+    stepdown_skipped: "{{ stepdown_restarts | union(['stepdown-broker', 'stepdown-sidecar'] if stepdown_copies.changed else []) }}"
+  when: ansible_check_mode and stepdown_skipped | length > 0
+  changed_when: true
+
+- name: Update the broker
+  when: inventory_hostname in stepdown_brokers and not ansible_check_mode
+  block:
+    - name: Restart the sidecar
       ansible.builtin.systemd:
-        name: zookeeper
+        name: stepdown-sidecar
         state: restarted
+      when: "'stepdown-sidecar' in stepdown_restarts"
 
-    - name: Wait until it has rejoined
-      ansible.builtin.script: await-ensemble {{ stepdown_deadline_seconds | int }} {{ stepdown_tunnel_ports | join(' ') }}
+    - name: Restart the broker
+      when: "'stepdown-broker' in stepdown_restarts or stepdown_installation is changed"
+      block:
+        # Another version may reject a file that has not changed.
+        - name: Check the broker's configuration
+          ansible.builtin.command:
+            cmd: /usr/sbin/stepdown-broker --check-config --config /etc/stepdown/broker.yaml
+          changed_when: false
+
+        - name: Restart it when that is safe
+          ansible.builtin.include_role:
+            name: stepdown
+            tasks_from: restart
+
+    - name: Wait until this host's broker is in sync
+      ansible.builtin.shell:
+        cmd: |
+          until report=$(stepdown broker {{ stepdown_id | int }} 2>&1); do
+              [ "$SECONDS" -lt {{ stepdown_deadline_seconds | int }} ] || { echo "$report" >&2; exit 1; }
+              sleep 1
+          done
+        executable: /bin/bash
       changed_when: false
-
-- name: Restart the broker
-  ansible.builtin.include_role:
-    name: stepdown
-    tasks_from: restart
-  when: "'stepdown-broker' in stepdown_outdated.stdout_lines"

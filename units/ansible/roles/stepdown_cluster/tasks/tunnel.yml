@@ -1,28 +1,21 @@
 ---
+- name: Create the directory of the tunnel's drop-in
+  ansible.builtin.file:
+    path: /etc/systemd/system/stunnel@zookeeper.service.d
+    state: directory
+    mode: "0755"
+  when: "'tunnel-unit.conf' in stepdown_stale"
+
 - name: Write the tunnel's files
-  ansible.builtin.copy:
-    content: "{{ item.content }}\n"
-    dest: /etc/stunnel/{{ item.name }}
-    mode: "0600"
-  diff: false
-  no_log: "{{ item.name == 'broker.pem' }}"
-  loop:
-    - {name: broker.pem, content: "{{ stepdown_pem }}"}
-    - {name: ca.pem, content: "{{ lookup('file', stepdown_shared + '/ca.crt') }}"}
-    - {name: zookeeper.conf, content: "{{ lookup('template', 'tunnel.conf.j2') }}"}
-  loop_control:
-    label: "{{ item.name }}"
+  ansible.builtin.import_tasks: write.yml
+  vars:
+    stepdown_writes: [stunnel@zookeeper]
 
-- name: Install the tunnel's drop-in
-  ansible.builtin.copy:
-    src: tunnel-unit.conf
-    dest: /etc/systemd/system/stunnel@zookeeper.service.d/
-    mode: "0644"
-  register: stepdown_tunnel_unit
-
-- name: Start the tunnel
+# A broker keeps its session through this.
+- name: Start or restart the tunnel
   ansible.builtin.systemd:
     name: stunnel@zookeeper
-    daemon_reload: "{{ stepdown_tunnel_unit.changed }}"
+    daemon_reload: "{{ 'tunnel-unit.conf' in stepdown_stale }}"
     enabled: true
-    state: started
+    state: "{{ 'restarted' if 'stunnel@zookeeper' in stepdown_restarts else 'started' }}"
+  when: not ansible_check_mode

@@ -1,30 +1,13 @@
 ---
 - name: Write ZooKeeper's files
-  ansible.builtin.copy:
-    content: "{{ item.content }}\n"
-    dest: /etc/zookeeper/{{ item.name }}
-    group: zookeeper
-    mode: "0640"
-  diff: false
-  no_log: "{{ item.name == 'server.pem' }}"
-  loop:
-    - {name: server.pem, content: "{{ stepdown_pem }}"}
-    - {name: ca.pem, content: "{{ lookup('file', stepdown_shared + '/ca.crt') }}"}
-    - {name: conf/myid, content: "{{ stepdown_id }}"}
-    - {name: conf/zoo.cfg, content: "{{ lookup('template', 'zoo.cfg.j2') }}"}
-  loop_control:
-    label: "{{ item.name }}"
+  ansible.builtin.import_tasks: write.yml
+  vars:
+    stepdown_writes: [zookeeper]
 
-- name: Install ZooKeeper's unit
-  ansible.builtin.copy:
-    src: zookeeper.service
-    dest: /etc/systemd/system/
-    mode: "0644"
-  register: stepdown_zookeeper_unit
-
-- name: Start ZooKeeper
+- name: Start or restart ZooKeeper
   ansible.builtin.systemd:
     name: zookeeper
-    daemon_reload: "{{ stepdown_zookeeper_unit.changed }}"
+    daemon_reload: "{{ 'zookeeper.service' in stepdown_stale }}"
     enabled: true
-    state: started
+    state: "{{ 'restarted' if 'zookeeper' in stepdown_restarts else 'started' }}"
+  when: not ansible_check_mode
