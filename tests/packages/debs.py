@@ -1,6 +1,8 @@
 """The Debian packages that units/debian/build made."""
 
 import os
+import shutil
+import tempfile
 from pathlib import Path
 
 import cluster
@@ -17,12 +19,15 @@ def built():
     return debs
 
 
-def next_version(deb, directory):
-    """Repack @deb into @directory with a higher version."""
+def next_version(deb, directory, suffix=".1", files=None):
+    """Repack @deb into @directory with @suffix after its version. @files replace those at their paths."""
     version = run("dpkg-deb", "--field", deb, "Version").stdout.strip()
-    tree = directory / deb.stem
+    tree = Path(tempfile.mkdtemp(dir=directory)) / deb.stem
     run("dpkg-deb", "--raw-extract", deb, tree)
     control = tree / "DEBIAN/control"
-    control.write_text(control.read_text().replace(version, f"{version}.1"))
-    run("dpkg-deb", "-Znone", "--build", tree, f"{tree}.1.deb")
-    return Path(f"{tree}.1.deb")
+    control.write_text(control.read_text().replace(version, version + suffix))
+    for path, source in (files or {}).items():
+        if (tree / path).exists():
+            shutil.copy(source, tree / path)
+    run("dpkg-deb", "-Znone", "--build", tree, f"{tree}{suffix}.deb")
+    return Path(f"{tree}{suffix}.deb")
