@@ -198,6 +198,11 @@ static bool answers_for_outage(const struct operation *o, int32_t partition)
                 if (fault_is_active(f) &&
                     link_broke_ms(f) > MAX(f->began_ms, o->verdict_ms - LINK_NOTICED_MS))
                         return false;
+                /* A leader fetches from nobody, so the roll call cannot notice that it could not. */
+                if (fault_is_active(f) && f->kind == FAULT_BLOCK_LINK &&
+                    f->broker == o->first_leader[partition] && o->subject->id != f->broker &&
+                    f->began_ms > o->verdict_ms - LINK_NOTICED_MS)
+                        return false;
         }
         for_each_operation (other)
                 if (other != o && other->kind <= OPERATION_SIGTERM && other->began_ms <= time_ms &&

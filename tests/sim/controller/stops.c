@@ -250,9 +250,11 @@ void stop_begin(struct operation *o)
 {
         o->life = o->subject->life;
         o->epoch = o->subject->epoch;
-        for_each_partition (p)
+        for_each_partition (p) {
                 o->was_in_isr[p] =
                         ids_contain(judge_placement(p)->isr, judge_placement(p)->n_isr, o->subject->id);
+                o->first_leader[p] = judge_placement(p)->leader;
+        }
         renew_drain_id(o);
         if (!o->subject->runs)
                 operation_end(o);

@@ -141,6 +141,7 @@ struct operation {
         bool is_protected, is_forced;
         bool is_late; /* it has declared a shutdown only after the first broker of that shutdown was gone */
         bool was_in_isr[PARTITIONS_MAX];
+        int32_t first_leader[PARTITIONS_MAX];
         uint32_t life;
         int64_t epoch, signalled_ms;
         int32_t attempts;
