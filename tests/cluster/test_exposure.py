@@ -32,12 +32,13 @@ class Plaintext(Case):
 
     def test_existing_znodes_are_open_until_they_are_protected(self):
         (digest := self.dir / "digest").write_text("kafka:secret")
+        where = ("--zookeeper", self.cluster.zookeeper)
+        self.cluster.client("users", "set", "early", "--password-file", digest, *where, check=True)
         self.restart({"zookeeper.digest.file": str(digest), "zookeeper.set.acl": True})
-        self.assert_finding("znode_access", "warning")
+        self.assert_finding("znode_access", "warning", "below /config/users/")
         with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
             self.assertIsNone(zk.get("/stepdown-doctor"))
             zk.make("/hbase/master", b"another application")
-        where = ("--zookeeper", self.cluster.zookeeper)
         protect = ("users", "set", "admin", "--password-file", digest, "--protect-znodes", *where)
         self.assertEqual(self.cluster.client(*protect).returncode, 64)
         with mock.patch.dict(os.environ, STEPDOWN_ZOOKEEPER_DIGEST_FILE=str(digest)):

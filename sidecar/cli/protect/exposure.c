@@ -41,8 +41,10 @@ static bool is_closed(struct zk_admin *z, const char *parent, struct findings *f
 
 static void examine_znodes(struct zk_admin *z, struct findings *f)
 {
-        static const char *const parents[] = {
-                "", ZNODE_DELETE_TOPICS, ZNODE_TOPICS, ZNODE_BROKER_IDS, ZNODE_CONFIG_TOPICS, ZNODE_USERS};
+        /* Only the first open one is reported, so the worst come first. The root is often open on purpose. */
+        static const char *const parents[] = {ZNODE_USERS,         "/kafka-acl", "/kafka-acl-extended",
+                                              ZNODE_DELETE_TOPICS, ZNODE_TOPICS, ZNODE_BROKER_IDS,
+                                              ZNODE_CONFIG_TOPICS};
         cleanup_with(arena_donep) struct arena a = {0};
         char **topics, path[ZNODE_PATH_SIZE];
         size_t n, tried;
@@ -60,8 +62,10 @@ static void examine_znodes(struct zk_admin *z, struct findings *f)
                 if (!is_closed(z, path, f))
                         return;
         }
-        findings_add(f, ZNODES, FINDING_OK, "",
-                     "ZooKeeper rejects changes without a password (%zu of %zu topics tried)", tried, n);
+        if (is_closed(z, "", f))
+                findings_add(f, ZNODES, FINDING_OK, "",
+                             "ZooKeeper rejects changes without a password (%zu of %zu topics tried)", tried,
+                             n);
 }
 
 static void examine_listeners(const struct znode_broker *b, struct findings *f)
