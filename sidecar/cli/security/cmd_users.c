@@ -13,6 +13,7 @@
 #include "zk/zk_protect.h"
 
 #define ITERATIONS         8192
+#define CHART_ITERATIONS   8209 /* the Helm chart's mark; see its scripts/set-users */
 #define PASSWORD_MAX_BYTES 1000
 
 struct options {
@@ -179,10 +180,30 @@ static int delete_user(struct cluster *c, const char *user, int only)
         return r;
 }
 
+/* False if that is unknown: the change that follows reports any error. */
+static bool belongs_to_chart(struct cluster *c, const char *user)
+{
+        struct describe_user_scram_credentials_response res = {0};
+        bool is_marked = false;
+        const int r = describe(c, user, &res);
+
+        for (int32_t i = 0; r == 0 && i < res.results.items->credential_infos.n; i++)
+                is_marked |= res.results.items->credential_infos.items[i].iterations == CHART_ITERATIONS;
+        c->error[0] = '\0';
+        return is_marked;
+}
+
 static int change(struct cluster *c, const char *user, bool deletes, int only, struct password password)
 {
+        const bool will_be_undone = password.iterations != CHART_ITERATIONS && belongs_to_chart(c, user);
         int r = deletes ? delete_user(c, user, only) : set_user(c, user, only, password);
 
+        if (r == 0 && will_be_undone)
+                (void)fputs(
+                        "stepdown users: warning: the Helm chart manages this user, so the next pod that "
+                        "starts undoes this change. Change the Secret instead; see \"Change a Secret\" in "
+                        "docs/operating/kubernetes-upgrades.md.\n",
+                        stderr);
         if (r == 0 && c->o->json)
                 json_out_print(
                         json_pack("{s:o, s:b}", "user", json_out_str(wire_str(user)), "deleted", deletes));

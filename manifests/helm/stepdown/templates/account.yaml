@@ -25,7 +25,7 @@ rules:
   {{- end }}
 {{- if or .Values.sasl.secretName .Values.zookeeper.secretName }}
   - {apiGroups: [""], resources: [pods], verbs: [list]}
-  - {apiGroups: [""], resources: [secrets], resourceNames: [stepdown-in-use], verbs: [patch]}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [stepdown-in-use], verbs: [get, patch]}
 ---
 # The pods store the credentials that they share here.
 apiVersion: v1
