@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/dev: change it there.
-# sources: e68b09ac357dfdbb
+# sources: f0bb05417f73dbdf
 ---
 apiVersion: v1
 automountServiceAccountToken: false

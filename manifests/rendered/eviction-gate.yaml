@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/eviction-gate: change it there.
-# sources: e68b09ac357dfdbb
+# sources: f0bb05417f73dbdf
 ---
 apiVersion: v1
 automountServiceAccountToken: false
@@ -138,6 +138,16 @@ spec:
         app.kubernetes.io/component: broker
         app.kubernetes.io/name: stepdown
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: broker
+                  app.kubernetes.io/name: stepdown
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: false
       containers:
       - command:
@@ -307,14 +317,6 @@ spec:
       serviceAccountName: stepdown
       terminationGracePeriodSeconds: 840
       topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: broker
-            app.kubernetes.io/name: stepdown
-        maxSkew: 1
-        nodeTaintsPolicy: Honor
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: DoNotSchedule
       - labelSelector:
           matchLabels:
             app.kubernetes.io/component: broker

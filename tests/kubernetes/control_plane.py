@@ -190,7 +190,8 @@ class ControlPlane:
         c.wait_for("the API server is ready", lambda: self.kubectl("get", "--raw", "/readyz", check=False).returncode == 0, 180, 0.3)
         self.spawn("controllers", self.bin / "kube-controller-manager", f"--kubeconfig={self.dir}/admin.conf", "--leader-elect=false", f"--controllers={self.controllers}",
                    f"--service-account-private-key-file={accounts}", f"--root-ca-file={ca}", f"--use-service-account-credentials={self.service_accounts}")
-        self.spawn("scheduler", self.bin / "kube-scheduler", f"--kubeconfig={self.dir}/admin.conf", "--leader-elect=false")
+        self.spawn("scheduler", self.bin / "kube-scheduler", f"--kubeconfig={self.dir}/admin.conf", "--leader-elect=false",
+                   "--kube-api-qps=1000")
 
     def start_runtime(self, node):
         home = self.nodes[node]

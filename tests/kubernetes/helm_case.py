@@ -68,17 +68,20 @@ class HelmCase(unittest.TestCase):
     def create_namespace(self, namespace, brokers=3):
         """With volumes, because this cluster has no provisioner."""
         self.plane.kubectl("create", "namespace", namespace)
-        volumes = []
         counts = {"stepdown": brokers, "stepdown-zookeeper": 3}
-        for pod in (f"{name}-{i}" for name, count in counts.items() for i in range(count)):
-            path = self.dir / "volumes" / namespace / pod
+        self.create_volumes(namespace, [f"{name}-{i}" for name, count in counts.items() for i in range(count)])
+
+    def create_volumes(self, namespace, pods, suffix=""):
+        volumes = []
+        for pod in pods:
+            path = self.dir / "volumes" / namespace / f"{pod}{suffix}"
             path.mkdir(parents=True)
             os.chown(path, 10001, 10001)
             volumes.append(
                 {
                     "apiVersion": "v1",
                     "kind": "PersistentVolume",
-                    "metadata": {"name": f"{namespace}-{pod}"},
+                    "metadata": {"name": f"{namespace}-{pod}{suffix}"},
                     "spec": {
                         "capacity": {"storage": "100Gi"},
                         "accessModes": ["ReadWriteOnce"],

@@ -3,8 +3,9 @@
 
     name_server.py ADDRESS API TOKEN CA SECONDS
 
-It knows A records of pods behind headless Services (POD.SERVICE.NAMESPACE.svc…, SERVICE…), ready or not, and "zookeeper", which is
-ADDRESS itself. Any other name does not exist. Addresses are cached for SECONDS, as in most clusters.
+It knows A records of pods behind headless Services (POD.SERVICE.NAMESPACE.svc…, SERVICE…), and "zookeeper", which is
+ADDRESS itself. A Service's own name omits unready and terminating pods, unless it publishes them.
+Any other name does not exist. Addresses are cached for SECONDS, as in most clusters.
 """
 
 import functools
@@ -26,6 +27,12 @@ def objects(api, token, context, path, _second):
         return json.load(r)["items"]
 
 
+def is_ready_endpoint(pod, service):
+    is_ready = any(x["type"] == "Ready" and x["status"] == "True" for x in pod["status"].get("conditions", []))
+    is_selected = service.get("selector", {}).items() <= pod["metadata"].get("labels", {}).items()
+    return is_selected and is_ready and "deletionTimestamp" not in pod["metadata"]
+
+
 def addresses(name, own, items):
     if name.lower().split(".")[0] == "zookeeper":
         return [own]
@@ -33,12 +40,14 @@ def addresses(name, own, items):
     if not match:
         return None
     pod, service, namespace = match.groups()
-    if not any(s["metadata"]["name"] == service for s in items(f"{namespace}/services")):
+    spec = next((s["spec"] for s in items(f"{namespace}/services") if s["metadata"]["name"] == service), None)
+    if not spec:
         return None
+    pods = [p for p in items(f"{namespace}/pods") if p["status"].get("podIP")]
+    if pod is None and spec.get("clusterIP") == "None" and not spec.get("publishNotReadyAddresses"):
+        return [p["status"]["podIP"] for p in pods if is_ready_endpoint(p, spec)] or None
     return [
-        p["status"]["podIP"]
-        for p in items(f"{namespace}/pods")
-        if p["status"].get("podIP") and p["spec"].get("subdomain") == service and pod in (None, p["metadata"]["name"])
+        p["status"]["podIP"] for p in pods if p["spec"].get("subdomain") == service and pod in (None, p["metadata"]["name"])
     ] or None
 
 

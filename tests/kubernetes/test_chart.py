@@ -108,13 +108,23 @@ class Chart(unittest.TestCase):
             pod = self.pod({"security": {"secretName": "all"}, "zookeeper": {"connect": connect, "image": "zk"}})
             self.assertEqual("CLOSES_ZNODES" in str(pod["spec"]["initContainers"][1]["env"]), closes, connect)
 
-    def test_min_nodes_applies_to_the_brokers_and_to_zookeeper(self):
-        for nodes, replicas, expected in ((None, 3, [None, None]), (1, 3, [None, None]), (3, 3, [3, 3]),
-                                          (3, 4, [None, 3]), (4, 4, [4, 4])):
-            documents = self.render(EVERYTHING | {"minNodes": nodes, "replicas": replicas})
-            sets = sorted((d for d in documents if d["kind"] == "StatefulSet"), key=lambda d: d["metadata"]["name"])
-            spreads = [d["spec"]["template"]["spec"]["topologySpreadConstraints"][0] for d in sets]
-            self.assertEqual([spread.get("minDomains") for spread in spreads], expected)
+    def templates(self, **values):
+        """Of the brokers and of ZooKeeper."""
+        documents = self.render(EVERYTHING | values)
+        return [find(documents, "StatefulSet", name)["spec"]["template"] for name in ("stepdown", "stepdown-zookeeper")]
+
+    def test_no_pod_depends_on_the_number_of_brokers(self):
+        for choice in (None, "required", "preferred"):
+            self.assertEqual(*(self.templates(antiAffinity=choice, replicas=replicas) for replicas in (3, 6)))
+
+    def test_min_nodes_keeps_its_meaning_unless_anti_affinity_is_set(self):
+        required, preferred = (self.templates(antiAffinity=choice) for choice in ("required", "preferred"))
+        self.assertTrue(all(a != b for a, b in zip(required, preferred, strict=True)))
+        for values, expected in (({}, preferred), ({"minNodes": 1}, preferred), ({"minNodes": 3}, required),
+                                 ({"minNodes": 3, "replicas": 4}, [preferred[0], required[1]]),
+                                 ({"minNodes": 4, "replicas": 4}, required),
+                                 ({"minNodes": 3, "antiAffinity": "preferred"}, preferred)):
+            self.assertEqual(self.templates(**values), expected, values)
 
     def test_the_budget_allows_concurrent_stops_only_behind_the_gate(self):
         for gate, budget in ((True, 3), (False, 1)):
@@ -192,11 +202,14 @@ class Chart(unittest.TestCase):
 
     def test_placement_values_reach_the_brokers_and_zookeeper(self):
         spread = {"maxSkew": 2, "topologyKey": "rack", "whenUnsatisfiable": "DoNotSchedule"}
-        placement = {"priorityClassName": "high", "affinity": {"podAntiAffinity": {}}}
+        terms = {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": "rack"}]}
+        placement = {"priorityClassName": "high", "affinity": {"podAntiAffinity": terms}}
         values = placement | {"topologySpreadConstraints": [spread],
                               "podLabels": {"a": "b", "app.kubernetes.io/name": "x"}}
         for name in ("stepdown", "stepdown-zookeeper"):
-            pod = self.pod(values | {"zookeeper": values | {"image": "z"}}, name)
+            pod = self.pod(values | {"antiAffinity": "required", "zookeeper": values | {"image": "z"}}, name)
+            (rules,) = pod["spec"]["affinity"]["podAntiAffinity"].values()
+            self.assertEqual(rules.pop()["topologyKey"], "kubernetes.io/hostname")
             (constraint,) = pod["spec"]["topologySpreadConstraints"]
             selector = constraint.pop("labelSelector")["matchLabels"]
             self.assertEqual(({key: pod["spec"][key] for key in placement}, constraint), (placement, spread))

@@ -1,88 +1,79 @@
-"""The three commands of docs/operating/kubernetes.md on three nodes, where no NetworkPolicy is enforced."""
+"""The secured release of docs/operating/kubernetes.md: its rendered manifests, its cold starts, and upgrades to it."""
 
-import json
+import subprocess
 import unittest
 
-import yaml
-
 import cluster as c
-import secured_application as application
-from existing_unit import commands, first_block
-from helm_case import COMMON, ZONE
-from release_case import OWN_ZOOKEEPER, ReleaseCase
+import release
+from helm_case import COMMON
+from secured_case import WITH_HELM, WITH_RENDERED_MANIFESTS, SecuredCase
 
 
-class Secured(ReleaseCase):
-    nodes = 3
+class Rendered(SecuredCase):
+    def test_the_same_commands_install_it_and_renew_its_certificate(self):
+        self.install_long_ago(WITH_RENDERED_MANIFESTS)
+        with self.writing():
+            self.change_and_renew(WITH_RENDERED_MANIFESTS, lambda output: self.wait_job(
+                next(word for word in output.split() if "stepdown-roll-" in word)))
 
+    def test_a_cold_start_closes_the_znodes_only_if_some_may_be_open(self):
+        def writes_of_cold_start(**values):
+            self.upgrade(replicas=0, **values)
+            self.wait_brokers(0)
+            before = self.last_zxid()
+            self.upgrade("--no-hooks", replicas=3)
+            self.wait_brokers(3)
+            return self.last_zxid() - before
+
+        self.shell(WITH_HELM)
+        self.wait_ready(self.namespace, 6)
+        self.stepdown("topics", "create", "wide", "--partitions", 500)
+        self.assertLess(writes_of_cold_start(), 1000)
+        writes_of_cold_start(config={"zookeeper.set.acl": False})
+        self.stepdown("topics", "create", "open", "--partitions", 1)
+        self.assertGreater(writes_of_cold_start(config={"zookeeper.session.timeout.ms": 6000}), 1000)
+        self.assert_doctor_is_content()
+
+    def last_zxid(self):
+        return int(self.zookeeper_state(0)["Zxid"], 16)
+
+
+class FromChart07(SecuredCase):
     @classmethod
     def import_images(cls):
         super().import_images()
-        cls.import_zookeeper()
-        for node in ("node-2", "node-3"):
-            cls.plane.kubectl("label", "node", node, f"{ZONE}={node}")
+        cls.import_programs(release.build(release.EIGHTH), "localhost/stepdown:eighth")
 
-    @classmethod
-    def start_zookeeper(cls):
-        """Each release has its own."""
-
-    def setUp(self):
-        super().setUp()
-        self.values = yaml.safe_load(first_block("kubernetes.md", "yaml")) | COMMON | OWN_ZOOKEEPER
-        self.save_values()
-        (self.client.dir / "manifests").symlink_to(c.ROOT / "manifests")
-
-    def save_values(self, **changes):
-        self.write(f"{self.namespace}/values.yaml", self.values | changes)
-
-    def shell(self, script, check=True):
-        path = f"{self.plane.build.resolve()}/broker/cli:{self.env['PATH']}"
-        return self.plane.run("bash", "-ec", f"cd {self.client.dir}\n{script}".replace("streams", self.namespace),
-                              env=self.env | {"PATH": path}, check=check)
-
-    def assert_closed(self):
-        zookeeper = "--zookeeper stepdown-zookeeper-0.stepdown-zookeeper.streams.svc:2181"
-        for command in (f"topics delete orders {zookeeper}", f"users list {zookeeper}",
-                        f"users set x {zookeeper}/below-the-root"):
-            self.assertRegex(self.shell(f"echo x | stepdown {command}", check=False).stderr, "no permission|ACL denies")
-        self.assertNotEqual(self.shell(f"""printf 'security.protocol=SSL\nssl.ca.location=credentials/cluster/ca.crt' >x
-            stepdown consume orders --command-config x --bootstrap {self.client.bootstrap}""", False).returncode, 0)
-
-    def served(self, address):
-        return self.shell(f"openssl s_client -connect {address} </dev/null | openssl x509").stdout
-
-    def live(self, script, await_roll):
-        self.assertEqual(len(script.splitlines()), 3)
-        # The installation was long ago, so that the same commands renew the certificate today.
-        self.shell(f"faketime -f -340d {script}")
+    def upgrade_from_07(self, **values):
+        """Returns what Helm prints, and the kinds of the brokers' anti-affinity."""
+        previous = self.client.dir / "previous"
+        previous.mkdir()
+        archive = subprocess.check_output(["git", "-C", c.ROOT, "archive", release.EIGHTH, "manifests/helm/stepdown"])
+        subprocess.run(["tar", "-x", "-C", previous], input=archive, check=True)
+        del self.values["antiAffinity"]
+        self.save_values(image="localhost/stepdown:eighth", **values)
+        self.shell(WITH_HELM.replace("manifests/", "previous/manifests/"))
         self.wait_ready(self.namespace, 6)
-        self.shell(f"export STEPDOWN_COMMAND_CONFIG=credentials/client.properties "
-                   f"STEPDOWN_BOOTSTRAP={self.client.bootstrap}\n{application.PREPARE}")
-        self.assert_closed()
-        doctor = self.kubectl("exec", "stepdown-0", "-c", "sidecar", "--", "stepdown", "doctor", "--json").stdout
-        self.assertEqual({f["name"]: f["result"] for f in json.loads(doctor)["findings"] if f["result"] != "ok"},
-                         {"hook": "unknown"})  # a pod cannot see its own preStop hook
-        self.assertIn("immutable", self.shell("stepdown credentials --dir other --namespace streams\n"
-                                              "kubectl apply --server-side -f other/secret.yaml", check=False).stderr)
-        self.note("installed")
+        self.add_application()
+        before = self.uids()
+        with self.writing():
+            self.save_values(image=COMMON["image"])
+            output = self.shell(WITH_HELM).stdout
+            self.assertFalse(before & self.uids())
+            self.assert_drained()
+        self.assertEqual(len({pod["spec"]["nodeName"] for pod in self.brokers().values()}), 3)
+        return output, list(self.brokers()["stepdown-0"]["spec"]["affinity"]["podAntiAffinity"])
 
-        shared = self.client.dir / "credentials/cluster"
-        before, previous = self.uids(), (shared / "tls.crt").read_text()
-        with application.writing(self.client.bootstrap, shared / "ca.crt", self.plane.enter()):
-            self.save_values(config={"super.users": "User:admin"})  # the chart adds the brokers' user
-            await_roll(self.shell(script).stdout)
-            self.wait_brokers(3, replacing=before)
-            self.assertNotEqual(renewed := (shared / "tls.crt").read_text(), previous)
-            c.wait_for("all brokers have the new certificate",
-                       lambda: set(map(self.served, self.client.bootstrap.split(","))) == {renewed}, 200, 2)
-        self.assert_drained()
+    def test_min_nodes_still_keeps_the_brokers_apart(self):
+        _, kinds = self.upgrade_from_07(minNodes=3)
+        self.assertEqual(kinds, ["requiredDuringSchedulingIgnoredDuringExecution"])
+        before = self.uids()
+        self.upgrade(antiAffinity="required")
+        self.assertEqual(self.uids(), before)
 
-    def test_with_helm(self):
-        self.live(commands("A secured cluster on Kubernetes")[0], lambda _output: None)
-
-    def test_with_rendered_manifests(self):
-        self.live(commands("A secured cluster on Kubernetes")[1],
-                  lambda output: self.wait_job(next(word for word in output.split() if "stepdown-roll-" in word)))
+    def test_without_min_nodes_helm_says_how_to_keep_them_apart(self):
+        output, _ = self.upgrade_from_07()
+        self.assertRegex(output, "(?s)WARNING: a node drain .* set antiAffinity=required")
 
 
 if __name__ == "__main__":

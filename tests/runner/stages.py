@@ -66,6 +66,7 @@ REAL_KUBERNETES = (
     "test_real", "test_real_comparison", "test_real_drain", "test_real_gate", "test_real_gate_release",
     "test_real_helm", "test_real_kafka", "test_real_recovery", "test_real_restricted", "test_roll",
     "test_real_gate_records", "test_real_operations", "test_real_second_day", "test_real_secured", "test_real_upgrades",
+    "test_real_placement", "test_real_year",
     "test_real_dev_image",
 )
 
@@ -123,7 +124,8 @@ DEFERRED = {
     "upgrade/test_turns": ["NewController", "ReleasedController", "NewControllerWithFifthRelease",
                            "NewControllerWithSixthRelease", "ControllerOfFifthRelease", "ControllerOfSixthRelease"],
     "upgrade/test_upgrade": ["OffsetsWithTopicIds", *(f"RollingUpgradeFrom{nth}Release"
-                                                      for nth in ("Second", "Third", "Fourth", "Fifth", "Sixth"))],
+                                                      for nth in ("Second", "Third", "Fourth", "Fifth", "Sixth",
+                                                                  "Seventh"))],
 }
 # Files, or else directories, that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "hostile/test_floods": 2, "soak/test_soak": 2, "peers": 2, "kafka": 2,
@@ -225,7 +227,7 @@ def build_stages():
         stage("build-coverage", "gcc with gcov",
               build("build-coverage", "-Db_coverage=true", "--buildtype=plain", "-Dc_args=-fprofile-update=atomic")),
         stage("build-fuzz", "the libFuzzer targets", [Job("build", [SETUP, "fuzz", "build-fuzz", "-Dwerror=true"])]),
-        stage("build-release", "the first and the latest released commit, from git",
+        stage("build-release", "the first and the last two released commits, from git",
               [Job("build", [*prepare, "release"], support)]),
         stage("build-releases", "all released commits", [Job("build", [*prepare, "releases"], support)]),
         stage("build-packages", "the Debian packages", [Job("build", ["units/debian/build"], slots=2)]),

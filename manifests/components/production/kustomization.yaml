@@ -21,7 +21,12 @@ patches:
                     valueFrom: {resourceFieldRef: {resource: limits.memory}}
                 resources:
                   limits: {memory: 2Gi}
-  # During a drain, a broker waits for its node rather than join another broker.
+  # Each broker needs a node of its own. During a drain, it waits for one rather than join another broker.
   - target: {kind: StatefulSet, name: stepdown}
     patch: |
-      - {op: add, path: /spec/template/spec/topologySpreadConstraints/0/minDomains, value: 3}
+      - op: add
+        path: /spec/template/spec/affinity/podAntiAffinity/requiredDuringSchedulingIgnoredDuringExecution
+        value:
+          - topologyKey: kubernetes.io/hostname
+            labelSelector:
+              matchLabels: {app.kubernetes.io/name: stepdown, app.kubernetes.io/component: broker}

@@ -6,9 +6,13 @@ imagePullSecrets: []  # [{name: registry}]
 
 replicas: 3
 
-# While fewer nodes can take them, as during a drain, a broker or ZooKeeper server waits rather than join another one.
-# It applies to the brokers only if it is at least `replicas`. Unset: the number of pods, but at least 3, if Helm sees
-# that many usable nodes. With `helm template`, set it yourself.
+# Whether two brokers, or two ZooKeeper servers, may share a node. With `required`, each needs a node of its own, and stays
+# Pending while there is none, as during a drain. With `preferred`, it joins another one, and stays there. Set `required`
+# in production. Unset: `preferred`, unless minNodes says otherwise.
+antiAffinity: null
+
+# The earlier form of antiAffinity: `required` for the brokers if this is at least `replicas` and 2, and for ZooKeeper if
+# it is at least 3. Your own topologySpreadConstraints turn it off.
 minNodes: null
 
 security:
@@ -32,7 +36,8 @@ roll:
     requests: {cpu: 10m, memory: 32Mi}
     limits: {memory: 256Mi}
 
-# Limits a pod's drain and exit together. Keep it within your platform's time limits.
+# Limits a broker's drain and exit together, and a ZooKeeper server's wait for the others' quorum. Keep it within your
+# platform's time limits.
 terminationGracePeriodSeconds: 840
 
 # The broker derives its request, response, group and compaction budgets from the memory limit. The page cache also
@@ -54,7 +59,7 @@ storage:
 nodeSelector: {}
 tolerations: []
 affinity: {}
-# Unset: an even spread over nodes, and if possible over zones. A constraint without labelSelector selects the brokers.
+# Unset: an even spread over zones, if possible. A constraint without labelSelector selects the brokers.
 topologySpreadConstraints: null
 priorityClassName: ""
 podLabels: {}

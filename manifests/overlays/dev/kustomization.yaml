@@ -22,6 +22,8 @@ patches:
         value: 90
       - op: remove
         path: /spec/template/spec/topologySpreadConstraints
+      - op: remove
+        path: /spec/template/spec/affinity
       - op: replace
         path: /spec/template/spec/containers/0/resources/requests
         value: {cpu: 50m, memory: 128Mi}

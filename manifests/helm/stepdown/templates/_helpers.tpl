@@ -124,75 +124,34 @@ affinity: {nodeAffinity: {{ toJson . }}}
 {{- end }}
 {{- end }}
 
-{{/* How many nodes can certainly run the pods. This and the next take the same as stepdown.placement. */}}
-{{- define "stepdown.usableNodes" -}}
-{{- $count := 0 }}
-{{- $tolerated := list }}
-{{- range .values.tolerations }}
-{{- $tolerated = append $tolerated (list .key (.value | default "")) }}
-{{- end }}
-{{- range $node := (lookup "v1" "Node" "" "").items }}
-{{- $usable := not ($.values.affinity).nodeAffinity }}
-{{- range $node.spec.taints }}
-{{- $usable = and $usable (or (eq .effect "PreferNoSchedule") (has (list .key (.value | default "")) $tolerated)) }}
-{{- end }}
-{{- range $key, $value := $.values.nodeSelector }}
-{{- $usable = and $usable (eq (dig "labels" $key " " $node.metadata) $value) }}
-{{- end }}
-{{- $count = add $count (ternary 1 0 $usable) }}
-{{- end }}
-{{- $count }}
+{{/* "required" or "preferred". This and the next take a StatefulSet's `replicas`, its `values`, its pods' `labels` as YAML,
+and the `root`. Only minNodes depends on the number of pods, because that is its released meaning. */}}
+{{- define "stepdown.antiAffinity" -}}
+{{- $hasOwnRule := kindIs "slice" .values.topologySpreadConstraints }}
+{{- $hasNodeEach := ge (int .root.Values.minNodes) (max 2 .replicas | int) }}
+{{- .root.Values.antiAffinity | default (ternary "required" "preferred" (and $hasNodeEach (not $hasOwnRule))) }}
 {{- end }}
 
-{{/* A node for each pod, and at least three, if there is proof that they exist. The scheduler cannot tell a cordoned node from a reserved one. */}}
-{{- define "stepdown.minNodes" -}}
-{{- $live := lookup "apps/v1" "StatefulSet" .root.Release.Namespace .name }}
-{{- $hosts := dict }}
-{{- range (lookup "v1" "Pod" .root.Release.Namespace "").items }}
-{{- if and .spec.nodeName (regexMatch (printf "^%s-[0-9]+$" $.name) .metadata.name) }}
-{{- $_ := set $hosts .spec.nodeName true }}
-{{- end }}
-{{- end }}
-{{- $nodes := len $hosts }}
-{{- $wanted := max 3 .replicas }}
-{{- range dig "spec" "template" "spec" "topologySpreadConstraints" list $live }}
-{{- if eq .topologyKey "kubernetes.io/hostname" }}
-{{- $nodes = max $nodes (.minDomains | default 0) }}
-{{- /* A scale-down must not change the pods. */}}
-{{- $wanted = max $wanted (.minDomains | default 0) }}
-{{- end }}
-{{- end }}
-{{- /* A lookup without permission fails the release. Only the gate needs rights beyond the namespace anyway. */}}
-{{- if and .root.Release.IsInstall .root.Values.evictionGate.enabled (not .root.Values.minNodes) }}
-{{- $nodes = include "stepdown.usableNodes" . | atoi }}
-{{- end }}
-{{- .root.Values.minNodes | default (ternary $wanted 1 (ge (int $nodes) (int $wanted))) }}
-{{- end }}
-
-{{/* Takes a StatefulSet's `name`, its `replicas`, its `values`, its pods' `labels` as YAML, and the `root`. */}}
+{{/* A hard limit on the skew would also reject a pod whose volume has already decided its place. */}}
 {{- define "stepdown.placement" -}}
-{{- $spread := list
-  (dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "DoNotSchedule" "nodeTaintsPolicy" "Honor")
-  (dict "maxSkew" 1 "topologyKey" "topology.kubernetes.io/zone" "whenUnsatisfiable" "ScheduleAnyway") }}
+{{- $selector := dict "matchLabels" (fromYaml .labels) }}
+{{- $spread := list (dict "maxSkew" 1 "topologyKey" "topology.kubernetes.io/zone" "whenUnsatisfiable" "ScheduleAnyway") }}
 {{- if kindIs "slice" .values.topologySpreadConstraints }}
 {{- $spread = deepCopy .values.topologySpreadConstraints }}
-{{- else }}
-{{- /* A pod is rendered several times, and the cluster may change meanwhile. */}}
-{{- $memo := print "minNodes/" .name }}
-{{- if not (hasKey .root.Release $memo) }}
-{{- $_ := set .root.Release $memo (include "stepdown.minNodes" . | atoi) }}
-{{- end }}
-{{- $nodes := get .root.Release $memo }}
-{{- /* With fewer nodes than pods, a drain would leave two pods waiting, and could never finish. */}}
-{{- if and (gt $nodes 1) (ge $nodes (int .replicas)) }}
-{{- $_ := set (first $spread) "minDomains" $nodes }}
-{{- end }}
 {{- end }}
 {{- range $spread }}
-{{- $_ := set . "labelSelector" (.labelSelector | default (dict "matchLabels" (fromYaml $.labels))) }}
-{{- end -}}
+{{- $_ := set . "labelSelector" (.labelSelector | default $selector) }}
+{{- end }}
+{{- $mode := include "stepdown.antiAffinity" . }}
+{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
+{{- $term = ternary $term (dict "weight" 100 "podAffinityTerm" $term) (eq $mode "required") }}
+{{- $field := print $mode "DuringSchedulingIgnoredDuringExecution" }}
+{{- $affinity := .values.affinity | default dict | deepCopy }}
+{{- $apart := $affinity.podAntiAffinity | default dict }}
+{{- $_ := set $affinity "podAntiAffinity" (set $apart $field (append (get $apart $field | default list) $term)) -}}
 topologySpreadConstraints: {{ toJson $spread }}
-{{- range $key, $value := merge (pick .values "nodeSelector" "tolerations" "affinity" "priorityClassName") (pick .root.Values "imagePullSecrets") }}
+affinity: {{ toJson $affinity }}
+{{- range $key, $value := merge (pick .values "nodeSelector" "tolerations" "priorityClassName") (pick .root.Values "imagePullSecrets") }}
 {{- if $value }}
 {{ $key }}: {{ toJson $value }}
 {{- end }}

@@ -28,7 +28,7 @@ spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
   securityContext: {{- include "stepdown.podSecurity" . | nindent 4 }}
-  {{- include "stepdown.placement" (dict "name" "stepdown" "replicas" .Values.replicas "values" .Values "labels" $labels "root" .) | nindent 2 }}
+  {{- include "stepdown.placement" (dict "replicas" .Values.replicas "values" .Values "labels" $labels "root" .) | nindent 2 }}
   initContainers:
     {{- if .Values.racks.nodeLabel }}
     {{- /* The downward API does not expose a node's labels. */}}

@@ -18,6 +18,7 @@ data:
     maxSessionTimeout=40000
     maxClientCnxns=0
     admin.enableServer=false
+    4lw.commands.whitelist=srvr,mntr
     autopurge.purgeInterval=1
     quorumListenOnAllIPs=true
     {{- range until 3 }}
@@ -36,6 +37,17 @@ spec:
   selector: {{- $labels | nindent 4 }}
   ports:
     - {name: client, port: 2181}
+---
+# For scripts/await-quorum: the pods that are ready and not being deleted.
+apiVersion: v1
+kind: Service
+metadata:
+  name: stepdown-zookeeper-staying
+  namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
+spec:
+  clusterIP: None
+  selector: {{- $labels | nindent 4 }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -57,10 +69,11 @@ spec:
       annotations: {{ toJson . }}
       {{- end }}
     spec:
+      terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext: {{- include "stepdown.podSecurity" . | nindent 8 }}
-      {{- include "stepdown.placement" (dict "name" "stepdown-zookeeper" "replicas" 3 "values" $zookeeper "labels" $labels "root" .) | nindent 6 }}
+      {{- include "stepdown.placement" (dict "replicas" 3 "values" $zookeeper "labels" $labels "root" .) | nindent 6 }}
       containers:
         - name: zookeeper
           image: {{ quote $zookeeper.image }}
@@ -70,6 +83,8 @@ spec:
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
           ports:
             - {name: client, containerPort: 2181}
+          {{- /* A RollingUpdate deletes a pod even while another is down, and server-side apply cannot change it to OnDelete. */}}
+          lifecycle: {preStop: {exec: {command: [/bin/bash, -uc, {{ .Files.Get "scripts/await-quorum" | quote }}]}}}
           readinessProbe:  # a member of the quorum: the disruption budget counts ready pods
             exec:
               command: [/bin/bash, -c, "exec 3<>/dev/tcp/127.0.0.1/2181 && echo srvr >&3 && grep -Eq '^Mode: (leader|follower)' <&3"]
