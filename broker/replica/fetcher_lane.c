@@ -336,8 +336,8 @@ static bool may_send(const struct fetch_lane *lane)
         if (lane->id == LANE_THROTTLED)
                 return false;
         /* A request that overlaps a response with records gets those records again. If each response caused
-         * another such request, the link would carry everything twice for as long as it is busy. The request
-         * in flight overlaps one too, so it does not wait at the leader. */
+         * another such request, the link would carry everything twice for as long as it is busy. The price is
+         * that a new partition waits once for the request in flight. */
         if (lane->got_duplicates)
                 return false;
         return lane->session_id != 0 && lane->n_in_flight < MAX_IN_FLIGHT && !list_empty(&lane->ready);

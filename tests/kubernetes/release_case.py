@@ -35,7 +35,8 @@ class ReleaseCase(HelmCase):
     @classmethod
     def import_images(cls):
         cls.import_broker()
-        cls.plane.ctr("images", "tag", COMMON["image"], "localhost/stepdown:next")
+        for node in cls.plane.nodes:
+            cls.plane.ctr("images", "tag", COMMON["image"], "localhost/stepdown:next", node=node)
         cls.plane.run("helm", "package", MANIFESTS / "helm/stepdown", "--destination", cls.dir, env=cls.env)
         cls.chart = next(cls.dir.glob("stepdown-*.tgz"))
         cls.plane.kubectl("create", "-f", cls.write("class.json", {
