@@ -269,6 +269,10 @@ static bool is_known_to_lag(int32_t follower, int32_t leader)
         bool is_planned = stop_of(leader, time_ms, time_ms) && !has_failed_lately(leader, time_ms) &&
                           !has_bad_link(leader);
 
+        /* The reports name only registered brokers, so they forget a dead leader before a late election. */
+        for_each_fault (f)
+                if (f->kind == FAULT_FAILOVER && overlaps(f, time_ms, time_ms) && !world.brokers[leader].runs)
+                        return false;
         for_each_fault (f) {
                 int64_t age_ms = fault_is_active(f) ? time_ms - link_broke_ms(f) : 0;
 
@@ -325,16 +329,18 @@ static bool has_long_been_absent(int32_t broker)
         for_each_fault (f)
                 if (f->kind <= FAULT_LOSE_HOST && f->broker == broker && fault_is_active(f) &&
                     time_ms - f->began_ms > MOMENT_MS)
-                        return !world.brokers[broker].runs || world.brokers[broker].process.is_frozen;
+                        return f->kind == FAULT_FREEZE ? world.brokers[broker].process.is_frozen
+                                                       : !world.brokers[broker].runs;
         return false;
 }
 
-/* A write to ZooKeeper that a pause of the controller has held up carries out an old decision. */
+/* A write to ZooKeeper that a pause of the controller has held up carries out an old decision. It takes a
+ * round trip, and one more after a reconnection. */
 static bool may_be_delayed_write(void)
 {
         for_each_fault (f)
                 if ((f->kind == FAULT_FREEZE || f->kind == FAULT_EXPIRE) && f->ended_ms != NEVER &&
-                    time_ms - f->ended_ms <= 2 * world.zk_latency_ms + 10)
+                    time_ms - f->ended_ms <= (f->kind == FAULT_EXPIRE ? 4 : 2) * world.zk_latency_ms + 10)
                         return true;
         return false;
 }

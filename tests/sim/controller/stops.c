@@ -116,6 +116,16 @@ static void on_attempt(struct event *e)
                      o->subject->id, 0);
 }
 
+/* The controller's count holds only while the broker itself knows of a cluster shutdown. */
+static bool has_uncounted_records(const struct broker *b)
+{
+        for_each_partition (p)
+                if (b->replicas[p].m.role == ROLE_LEADER && world.partitions[p].n_replicas > 1 &&
+                    !b->cluster_stops)
+                        return true;
+        return false;
+}
+
 static void on_shutdown_result(struct request_to_controller *q)
 {
         struct operation *o = q->operation;
@@ -127,7 +137,7 @@ static void on_shutdown_result(struct request_to_controller *q)
         if (is_free && time_ms - o->signalled_ms < TURN_MS)
                 event_schedule(&o->event, &o->subject->process, RETRY_MS, on_attempt);
         else if (is_done || is_free || ++o->attempts == ATTEMPTS)
-                finish_shutdown(o, is_done && q->stop.is_protected);
+                finish_shutdown(o, is_done && q->stop.is_protected && !has_uncounted_records(o->subject));
         else
                 event_schedule(&o->event, &o->subject->process, BACKOFF_MS, on_attempt);
 }
