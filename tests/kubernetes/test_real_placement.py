@@ -63,7 +63,8 @@ class Site:
 
     def create(self, pod, labels, spec):
         defaults = {"serviceAccountName": "pods", "containers": [{"name": "main", "image": "x"}]}
-        self.post(f"namespaces/{self.name}/pods", {"metadata": {"name": pod, "labels": labels}, "spec": defaults | spec})
+        metadata = {"name": pod, "labels": labels}
+        self.post(f"namespaces/{self.name}/pods", {"metadata": metadata, "spec": defaults | spec})
 
     def await_node(self, pod, may_run=True):
         """The scheduler may not know a volume yet, so a pod that may run is awaited until it does."""

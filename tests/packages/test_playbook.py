@@ -92,7 +92,8 @@ class FirstYear(PlaybookCase):
         self.assert_restarts([3, 0])
         for i in self.machines:
             lasts = f"openssl s_client -connect b{i}:9092 | openssl x509 -checkend {300 * 86400}"
-            c.wait_for("it has the new certificate", lambda s=lasts: self.control(s, check=False).returncode == 0, 60, 1)
+            c.wait_for("it has the new certificate",
+                       lambda s=lasts: self.control(s, check=False).returncode == 0, 60, 1)
 
     def change_admins_password(self):
         shutil.copy(self.dir / "credentials/client.properties", self.dir / "old.properties")
@@ -154,7 +155,8 @@ class EarlierCluster(PlaybookCase):
 
     def fail_at_the_first_host(self):
         self.offer(debs.built())
-        self.assertIn("num.partitions", self.assert_restarts([1, 0], stepdown_settings={"num.partition": 2}, fails=True))
+        self.assertIn("num.partitions",
+                      self.assert_restarts([1, 0], stepdown_settings={"num.partition": 2}, fails=True))
         self.assertEqual(self.hosts_with("dpkg-query --show stepdown-broker | grep '~1'"), [2, 3])
         self.play(stepdown_zookeeper_settings={"syncLimit": "10s"}, stepdown_deadline_seconds=15, fails=True)
         self.assertEqual(self.hosts_with("grep =10s /etc/zookeeper/conf/zoo.cfg"), [1])
@@ -183,8 +185,8 @@ class EarlierCluster(PlaybookCase):
         old = shutil.copytree(self.dir / "credentials", self.dir / "old", ignore=shutil.ignore_patterns("hosts"))
         run("faketime", "-f", "-400d", self.dir / "control/usr/bin/stepdown", "credentials", "--dir", old,
             "--hosts", "b1,b2,b3")
-        self.assertIn("has expired", self.assert_restarts([0, 0], PLAYBOOK_ONLY, options=f"-e stepdown_credentials={old}",
-                                                          fails=True))
+        self.assertIn("has expired", self.assert_restarts([0, 0], PLAYBOOK_ONLY,
+                                                          options=f"-e stepdown_credentials={old}", fails=True))
         for i in self.machines:
             key, certificate = ((old / f"hosts/b{i}/tls.{kind}").read_text() for kind in ("key", "crt"))
             for path, text in {"zookeeper/server.pem": key + certificate, "stunnel/broker.pem": key + certificate,
