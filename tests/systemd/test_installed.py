@@ -112,7 +112,9 @@ class Operations(HostsCase):
         self.restart_all()
         self.name_hosts()
         self.run_sections("Install", "First cluster")
-        unsecured = {"listener_access", "znode_access"}
+        # The manual's three names lead to one standalone server here, which has no vote.
+        self.assertIn("no voting server at zk1:2181, zk2:2181, zk3:2181", self.doctors_warnings(1)["zookeeper"])
+        unsecured = {"listener_access", "znode_access", "zookeeper"}
         self.assertEqual(set(self.doctors_warnings(1)), {"racks", "admin_token", "alerts", *unsecured})
         for i in self.cluster.ids:
             self.sh(i, "mkdir -p /root && echo a-secret >/root/admin.token", check=True)
