@@ -17,15 +17,15 @@
 #define BUSY_STOP_MS    15000
 
 struct write {
-        int32_t partition;
         int64_t at_ms;
-        bool is_acks_all, is_acknowledged;
         /* The last change of leader that left it behind. */
         struct left_behind {
-                int32_t from, to, better; /* `better` had it and could have led; or 0 */
                 int64_t at_ms;
-                bool had_leader; /* `from` was still serving the partition */
+                int32_t from, to, better; /* `better` had it and could have led; or 0 */
+                bool had_leader;          /* `from` was still serving the partition */
         } left;
+        int32_t partition;
+        bool is_acks_all, is_acknowledged;
 };
 
 static struct write writes[WRITES_MAX];
