@@ -32,6 +32,7 @@ struct zk_options {
 
 struct zk_stat {
         int64_t czxid, mzxid, ephemeral_owner;
+        int64_t pzxid;    /* of the last creation or deletion of a child */
         int64_t ctime_ms; /* by the server's clock */
         int64_t mtime_ms; /* of the last change, by the clock of ZooKeeper's leader */
         int32_t version, cversion, num_children;
@@ -46,7 +47,7 @@ struct zk_result {
         const char
                 *data; /* get: NUL-terminated copy, may be NULL for an empty node; create: the path created */
         size_t data_len;
-        struct zk_stat stat;         /* get, exists, set, multi with one set */
+        struct zk_stat stat;         /* get, exists, children, set, multi with one set */
         const char *const *children; /* children */
         size_t n_children;
         const int *op_results; /* multi: 0 or an errno per operation, in order; -ECANCELED: not tried */

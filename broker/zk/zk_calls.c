@@ -13,6 +13,7 @@ static void stat_copy(const struct Stat *s, struct zk_stat *ret)
                 .ctime_ms = s->ctime,
                 .mzxid = s->mzxid,
                 .mtime_ms = s->mtime,
+                .pzxid = s->pzxid,
                 .ephemeral_owner = s->ephemeralOwner,
                 .version = s->version,
                 .cversion = s->cversion,

@@ -95,7 +95,8 @@ static int16_t check(const struct controller *c, const struct ctx_partition *p, 
                                   .partition_epoch = p->version,
                                   .isr = p->isr,
                                   .n_isr = p->n_isr,
-                                  .members = members};
+                                  .members = members,
+                                  .listed_zxid = c->brokers.listed_zxid};
         struct isr_proposal proposal = {.broker_id = item->req->broker_id,
                                         .leader_epoch = item->leader_epoch,
                                         .partition_epoch = item->partition_epoch,

@@ -25,6 +25,7 @@ struct found {
 struct reading {
         size_t n, pending;
         bool failed;
+        int64_t listed_zxid;
         struct found found[];
 };
 
@@ -222,6 +223,7 @@ static void read_done(struct controller *c, struct reading *r)
                 return;
         }
         c->brokers.reading = false;
+        c->brokers.listed_zxid = r->listed_zxid;
         if (apply(c, r))
                 brokers_changed(c);
         reading_free(r);
@@ -302,6 +304,7 @@ static void on_ids(struct controller *c, const struct zk_result *res, void *arg)
         for (size_t i = 0; i < res->n_children; i++)
                 if (parse_int32(res->children[i], 0, INT32_MAX, &r->found[r->n].id) == 0)
                         r->n++;
+        r->listed_zxid = res->stat.pzxid;
         r->pending = r->n + 1; /* ours, while the reads are begun */
         for (size_t i = 0; i < r->n; i++)
                 if (read_one(c, r, i) < 0) {

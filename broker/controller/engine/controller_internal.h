@@ -76,6 +76,7 @@ struct dir_events { /* reports of failed log directories */
 
 struct brokers {
         bool reading, again;
+        int64_t listed_zxid; /* the context reflects every registration up to this one */
         struct list waiting,
                 waiting_next; /* broker_waiter: to be run when a read begun after them has ended */
         struct loop_timer *retry;

@@ -19,6 +19,7 @@ struct isr_current {
         int n_isr;
         const struct isr_member *members; /* assignment and ISR, each once */
         int n_members;
+        int64_t listed_zxid; /* the members reflect every broker epoch up to this one */
         bool lacks_replicas; /* see election_lacks_replicas() */
 };
 

@@ -105,6 +105,7 @@ static int create(const struct zk_op *op, int64_t session, struct step *ret)
                                  .parent = parent,
                                  .stat = {.czxid = zxid,
                                           .mzxid = zxid,
+                                          .pzxid = zxid,
                                           .ephemeral_owner = op->type == ZK_OP_CREATE_EPHEMERAL ? session : 0,
                                           .ctime_ms = clock_real_ms(),
                                           .mtime_ms = clock_real_ms()}};
@@ -112,6 +113,7 @@ static int create(const struct zk_op *op, int64_t session, struct step *ret)
         link_node(n);
         parent->stat.cversion++;
         parent->stat.num_children++;
+        parent->stat.pzxid = zxid;
         return 0;
 }
 
@@ -145,6 +147,7 @@ static int apply(const struct zk_op *op, int64_t session, struct step *ret, stru
         unlink_node(n);
         n->parent->stat.cversion++;
         n->parent->stat.num_children--;
+        n->parent->stat.pzxid = zxid;
         return 0;
 }
 

@@ -85,6 +85,11 @@ static int get(const struct session *s, const char *path, zk_watch_fn watch, str
         return await(c, zk_get(s->z, s->loop, path, watch, on_result, c));
 }
 
+static int list(const struct session *s, const char *path, struct call *c)
+{
+        return await(c, zk_children(s->z, s->loop, path, NULL, on_result, c));
+}
+
 /* A notification precedes the result of any read that shows its change. */
 static void await_notifications(void)
 {
@@ -109,6 +114,22 @@ static void a_write_needs_the_current_version_and_a_parent(void **state)
         assert_int_equal(delete_node(&subject, "/versions", -1), -ENOTEMPTY);
         assert_int_equal(delete_node(&subject, "/versions/child", 1), -ESTALE);
         assert_int_equal(delete_node(&subject, "/versions/child", 0), 0);
+}
+
+static void a_listing_has_the_zxid_of_the_last_change_to_its_children(void **state)
+{
+        struct call child = {0}, before = {0}, after = {0};
+
+        (void)state;
+        assert_int_equal(create(&subject, "/listed", false), 0);
+        assert_int_equal(create(&subject, "/listed/child", false), 0);
+        assert_int_equal(set(&subject, "/listed/child", 0), 0);
+        assert_int_equal(get(&subject, "/listed/child", NULL, &child), 0);
+        assert_int_equal(list(&subject, "/listed", &before), 0);
+        assert_int_equal(before.stat.pzxid, child.stat.czxid);
+        assert_int_equal(delete_node(&subject, "/listed/child", -1), 0);
+        assert_int_equal(list(&subject, "/listed", &after), 0);
+        assert_true(after.stat.pzxid > child.stat.mzxid);
 }
 
 static void a_multi_applies_all_of_its_operations_or_none(void **state)
@@ -203,6 +224,7 @@ int main(int argc, char **argv)
 {
         const struct CMUnitTest tests[] = {
                 TEST(a_write_needs_the_current_version_and_a_parent),
+                TEST(a_listing_has_the_zxid_of_the_last_change_to_its_children),
                 TEST(a_multi_applies_all_of_its_operations_or_none),
                 TEST(a_watch_fires_once_and_only_for_its_kind_of_change),
                 TEST(a_lost_response_leaves_the_write_applied_and_earlier_watches_armed),

@@ -167,6 +167,26 @@ static void a_registration_that_is_not_known_yet_is_no_reason_to_refuse(void **s
         assert_int_equal(isr_proposal_check(&current, &p, &unchanged), KAFKA_NOT_CONTROLLER);
 }
 
+/* Otherwise the leader would retry until that broker is back, and admit no other follower meanwhile. */
+static void a_registration_that_has_ended_is_rejected_for_good(void **state)
+{
+        const struct isr_proposal p = {.broker_id = 1,
+                                       .leader_epoch = 5,
+                                       .partition_epoch = 9,
+                                       .isr = (const int32_t[]){1, 2, 5},
+                                       .n_isr = 3,
+                                       .epochs = (const int64_t[]){11, 12, 15},
+                                       .version = 3};
+        struct isr_current cur = current;
+        bool unchanged;
+
+        (void)state;
+        cur.listed_zxid = 14;
+        assert_int_equal(isr_proposal_check(&cur, &p, &unchanged), KAFKA_NOT_CONTROLLER);
+        cur.listed_zxid = 15;
+        assert_int_equal(isr_proposal_check(&cur, &p, &unchanged), KAFKA_INELIGIBLE_REPLICA);
+}
+
 static void a_sick_replica_joins_only_a_sick_leader(void **state)
 {
         const struct isr_proposal p = {.broker_id = 1,
@@ -193,6 +213,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(proposals_are_judged_in_kafkas_order),
                 cmocka_unit_test(members_that_stay_are_not_judged),
+                cmocka_unit_test(a_registration_that_has_ended_is_rejected_for_good),
                 cmocka_unit_test(a_sick_replica_joins_only_a_sick_leader),
                 cmocka_unit_test(an_epoch_of_an_earlier_life_is_refused),
                 cmocka_unit_test(a_registration_that_is_not_known_yet_is_no_reason_to_refuse),
