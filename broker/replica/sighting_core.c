@@ -2,6 +2,8 @@
 
 #include <assert.h>
 
+#define DOUBTFUL_SPAN_MS (3 * COPYING_PACE_LIMIT_MS)
+
 void sighting_add_pace(const struct sighting *s, struct copying_ends now, struct copying_pace *sum)
 {
         if (s->marked > 0)
@@ -10,9 +12,13 @@ void sighting_add_pace(const struct sighting *s, struct copying_ends now, struct
 
 static void set_mark(struct sighting *s, const struct sighting_poll *poll, struct copying_ends now)
 {
-        if (s->marked == 0 || poll->now_ms - s->base_ms > 2 * poll->limit_ms) {
+        /* A pace over one second is often wrong by chance, and each repetition would be as uncertain. */
+        int64_t span_ms = s->was_late ? DOUBTFUL_SPAN_MS : 2 * poll->limit_ms;
+
+        if (s->marked == 0 || poll->now_ms - s->base_ms > span_ms) {
                 s->base = now;
                 s->base_ms = poll->now_ms;
+                s->was_late = false;
         }
         s->marked = poll->roll_call;
         s->mark = now.leader;
@@ -43,6 +49,7 @@ bool sighting_update(struct sighting *s, const struct sighting_poll *poll, struc
         bool is_late = age_ms > poll->limit_ms && !has_more_time(s, age_ms, pace, steady_ms);
 
         assert(poll->roll_call > 0 && s->marked >= s->passed);
+        s->was_late |= has_mark && is_late;
         /* In an idle partition, the last offset of a follower that is cut off still equals the mark. */
         if (has_mark && !copying_has_reached(s->mark, s->owes_fetch ? COPYING_UNKNOWN : now.follower))
                 return is_late;

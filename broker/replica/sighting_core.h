@@ -16,6 +16,7 @@ struct sighting {
         /* From when its pace is measured. A frequent roll call does not renew this with each mark. */
         struct copying_ends base;
         int64_t base_ms;
+        bool was_late; /* since then, so the measurement continues for longer */
 };
 
 struct sighting_poll {

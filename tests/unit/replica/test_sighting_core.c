@@ -123,6 +123,20 @@ static void a_follower_whose_backlog_has_been_creeping_up_gets_no_more_time(void
         assert_true(is_behind(1, 1500, 462, 150));
 }
 
+static void a_late_follower_is_measured_for_longer(void **state)
+{
+        (void)state;
+        given_a_fetching_follower_that_lacks(300);
+        assert_true(is_behind(1, 1001, 450, 100));
+        assert_false(is_behind(1, 3000, 600, 300));
+        /* The second after this mark is as bad as the first, but the backlog has hardly grown in seven. */
+        steady_ms = 6000;
+        assert_false(is_behind(2, 6000, 900, 600));
+        seen.owes_fetch = false;
+        assert_false(is_behind(2, 7001, 1050, 700));
+        assert_true(is_behind(2, 8000, 1400, 800));
+}
+
 static void a_backlog_that_the_window_bounds_need_only_be_copied_in_time(void **state)
 {
         (void)state;
@@ -155,6 +169,7 @@ int main(void)
                 cmocka_unit_test(a_follower_that_keeps_pace_passes_when_it_reaches_the_mark),
                 cmocka_unit_test(any_other_follower_is_behind_after_the_usual_limit),
                 cmocka_unit_test(a_follower_whose_backlog_has_been_creeping_up_gets_no_more_time),
+                cmocka_unit_test(a_late_follower_is_measured_for_longer),
                 cmocka_unit_test(a_backlog_that_the_window_bounds_need_only_be_copied_in_time),
                 cmocka_unit_test(a_partition_may_await_its_turn_on_a_busy_link_but_not_for_long),
         };
