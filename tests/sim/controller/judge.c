@@ -22,6 +22,7 @@ struct write {
         struct left_behind {
                 int64_t at_ms;
                 int32_t from, to, better; /* `better` had it and could have led; or 0 */
+                int32_t successor;        /* `from` had not learned that this broker had replaced it; or 0 */
                 bool had_leader;          /* `from` was still serving the partition */
         } left;
         int32_t partition;
@@ -31,7 +32,7 @@ struct write {
 static struct write writes[WRITES_MAX];
 static int32_t n_writes;
 static struct placement placements[PARTITIONS_MAX];
-static int32_t last_leaders[PARTITIONS_MAX];
+static int32_t last_leaders[PARTITIONS_MAX], successors[PARTITIONS_MAX][BROKERS_MAX + 1];
 static int64_t committed_ms[PARTITIONS_MAX], rejected_since_ms[PARTITIONS_MAX], false_cause_since_ms;
 static char violation[256];
 
@@ -42,6 +43,7 @@ void judge_reset(void)
         false_cause_since_ms = NEVER;
         memset(placements, 0, sizeof(placements));
         memset(last_leaders, 0, sizeof(last_leaders));
+        memset(successors, 0, sizeof(successors));
         memset(committed_ms, 0, sizeof(committed_ms));
         memset(rejected_since_ms, 0, sizeof(rejected_since_ms));
 }
@@ -167,6 +169,7 @@ int32_t judge_on_append(int32_t broker, int32_t partition, bool is_acks_all)
         if (broker != placements[partition].leader)
                 writes[n_writes].left = (struct left_behind){.from = broker,
                                                              .to = placements[partition].leader,
+                                                             .successor = successors[partition][broker],
                                                              .at_ms = time_ms,
                                                              .had_leader = true};
         return n_writes++;
@@ -349,8 +352,10 @@ void judge_on_placement(int32_t partition, const struct placement *to)
 {
         int32_t from = placements[partition].leader;
 
-        if (to->leader > 0 && last_leaders[partition] > 0 && to->leader != last_leaders[partition])
+        if (to->leader > 0 && last_leaders[partition] > 0 && to->leader != last_leaders[partition]) {
                 note_left_records(partition, last_leaders[partition], to->leader);
+                successors[partition][last_leaders[partition]] = to->leader;
+        }
         if (from > 0 && to->leader > 0 && to->leader != from &&
             world.brokers[from].replicas[partition].m.role == ROLE_LEADER &&
             !has_failed_lately(from, time_ms) && has_long_been_absent(to->leader) && !may_be_delayed_write())
@@ -470,7 +475,10 @@ static void judge_loss(const struct write *w)
         /* After a stop that has left a partition offline, its election can follow the restart. */
         const struct operation *stop =
                 stop_of(w->left.from, w->left.had_leader ? w->left.at_ms : w->at_ms, w->left.at_ms);
-        bool has_excuse = has_failed_lately(w->left.from, w->left.at_ms);
+        /* If that successor fails, the controller holds a failover, and takes `from` for a follower. */
+        bool has_excuse = has_failed_lately(w->left.from, w->left.at_ms) ||
+                          (w->left.successor && w->left.successor != w->left.to &&
+                           has_failed_lately(w->left.successor, w->left.at_ms));
 
         if (w->is_acks_all)
                 judge_fail("committed-loss", "a record of partition %d with acks=all is lost",

@@ -27,6 +27,7 @@ struct request_to_controller {
                         enum drain_state state;
                         bool may_go, is_protected, is_ahead;
                         int32_t leaders;
+                        int64_t ruled_ms; /* when the controller responded to a controlled shutdown */
                 } stop;
         };
         struct event pause;

@@ -45,7 +45,7 @@ static void give_verdict(struct operation *o, bool is_protected)
 {
         if (o->verdict_ms != NEVER)
                 return;
-        o->verdict_ms = time_ms;
+        o->verdict_ms = o->ruled_ms ?: time_ms;
         /* The process itself reports a session that it has lost during its stop. */
         o->is_protected = is_protected && !has_died(o) && o->subject->epoch == o->epoch;
         trace("VERDICT on broker %d: %s", (int)o->subject->id, o->is_protected ? "protected" : "unprotected");
@@ -77,6 +77,7 @@ static void on_shutdown(const struct controller_shutdown_result *res, void *user
         q->error = res->error;
         q->stop.leaders = (int32_t)res->n;
         q->stop.is_ahead = res->holder;
+        q->stop.ruled_ms = time_ms;
         q->stop.is_protected = res->gap == GAP_NONE && res->isr_needed == 0 && res->forced.n == 0 &&
                                res->forced.records_at_risk == 0 && !res->holder;
         call_respond(&q->call);
@@ -134,6 +135,7 @@ static void on_shutdown_result(struct request_to_controller *q)
                        q->error == KAFKA_OPERATION_NOT_ATTEMPTED ||
                        (q->error == KAFKA_NONE && q->stop.is_ahead);
 
+        o->ruled_ms = is_done ? q->stop.ruled_ms : 0;
         if (is_free && time_ms - o->signalled_ms < TURN_MS)
                 event_schedule(&o->event, &o->subject->process, RETRY_MS, on_attempt);
         else if (is_done || is_free || ++o->attempts == ATTEMPTS)

@@ -144,6 +144,7 @@ struct operation {
         int32_t first_leader[PARTITIONS_MAX];
         uint32_t life;
         int64_t epoch, signalled_ms;
+        int64_t ruled_ms; /* the verdict of a SIGTERM is the controller's, however late it arrives */
         int32_t attempts;
         char drain_id[16];
         struct event event;
