@@ -1,7 +1,7 @@
 /* See lean_client.h; what it is for: tests/bench/throughput.
  *
  *   lean_client produce|fetch [--topic T] [--acks 1|-1] [--record B] [--batch B] [--in-flight N] [--bytes B]
- * [--rate R] IP:PORT/FIRST+N …
+ * [--rate R] [--producer-id N] IP:PORT/FIRST+N …
  *
  * A connection for each address, for partitions FIRST to FIRST + N - 1, which that broker leads. The last
  * line says what was done: bytes=… records=… requests=… seconds=… p50_us=… p99_us=… max_us=… */
@@ -19,7 +19,8 @@ static int usage(void)
 {
         (void)fprintf(stderr,
                       "usage: lean_client produce|fetch [--topic T] [--acks 1|-1] [--record B] [--batch B]\n"
-                      "                   [--in-flight N] [--bytes B] [--rate R] IP:PORT/FIRST+N …\n");
+                      "                   [--in-flight N] [--bytes B] [--rate R] [--producer-id N]\n"
+                      "                   IP:PORT/FIRST+N …\n");
         return 2;
 }
 
@@ -43,10 +44,15 @@ static int parse_target(const char *text, struct lean_conn *c)
 static int parse_options(int argc, char **argv, struct options *o)
 {
         static const struct option rows[] = {
-                {"topic", required_argument, NULL, 't'},     {"acks", required_argument, NULL, 'a'},
-                {"record", required_argument, NULL, 'r'},    {"batch", required_argument, NULL, 'b'},
-                {"in-flight", required_argument, NULL, 'f'}, {"bytes", required_argument, NULL, 'n'},
-                {"rate", required_argument, NULL, 'R'},      {0},
+                {"topic", required_argument, NULL, 't'},
+                {"acks", required_argument, NULL, 'a'},
+                {"record", required_argument, NULL, 'r'},
+                {"batch", required_argument, NULL, 'b'},
+                {"in-flight", required_argument, NULL, 'f'},
+                {"bytes", required_argument, NULL, 'n'},
+                {"rate", required_argument, NULL, 'R'},
+                {"producer-id", required_argument, NULL, 'p'},
+                {0},
         };
         int opt, r = 0;
 
@@ -58,6 +64,7 @@ static int parse_options(int argc, char **argv, struct options *o)
                     : opt == 'f' ? parse_int32(optarg, 1, 1000, &o->in_flight)
                     : opt == 'n' ? parse_int64(optarg, 1, INT64_MAX, &o->total_bytes)
                     : opt == 'R' ? parse_int32(optarg, 1, 1000000, &o->rate)
+                    : opt == 'p' ? parse_int64(optarg, 0, INT64_MAX, &o->producer_id)
                                  : -EINVAL;
         return r;
 }
@@ -118,6 +125,7 @@ int main(int argc, char **argv)
                             .record_bytes = 1024,
                             .batch_bytes = 16384,
                             .in_flight = 5,
+                            .producer_id = -1,
                             .total_bytes = 1 << 28};
         int64_t began_us;
         size_t n;

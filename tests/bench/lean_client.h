@@ -14,6 +14,7 @@ struct options {
         const char *mode, *topic;
         int32_t acks, record_bytes, batch_bytes, in_flight;
         int64_t total_bytes; /* of all connections: when to stop */
+        int64_t producer_id; /* of an idempotent producer, which encodes every request; or -1 */
         int32_t rate;        /* requests a second of all connections; 0: as fast as they are answered */
 };
 

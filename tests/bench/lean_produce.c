@@ -24,8 +24,9 @@ struct sender {
         int64_t since_us[MAX_UNANSWERED];
 };
 
-static int build_batch(const struct options *o, struct buf *out, size_t *ret_n)
+static int build_batch(const struct options *o, int64_t number, struct buf *out, size_t *ret_n)
 {
+        struct record_batch_spec spec = RECORD_BATCH_SPEC_PLAIN;
         size_t each = (size_t)o->record_bytes + RECORD_OVERHEAD,
                n = MAX((size_t)o->batch_bytes / each, (size_t)1);
         cleanup_with(freep) struct record_spec *records = calloc(n, sizeof(*records));
@@ -42,8 +43,13 @@ static int build_batch(const struct options *o, struct buf *out, size_t *ret_n)
                 records[i] = (struct record_spec){.timestamp_ms = clock_real_ms(),
                                                   .key = WIRE_NULL_BYTES,
                                                   .value = {.data = value, .len = o->record_bytes}};
+        if (o->producer_id >= 0) {
+                spec.producer_id = o->producer_id;
+                spec.producer_epoch = 0;
+                spec.base_sequence = (int32_t)(number * (int64_t)n);
+        }
         *ret_n = n;
-        return record_batch_build(&RECORD_BATCH_SPEC_PLAIN, records, n, out);
+        return record_batch_build(&spec, records, n, out);
 }
 
 static int build_request(struct sender *s)
@@ -58,7 +64,7 @@ static int build_request(struct sender *s)
                                        .acks = (int16_t)o->acks,
                                        .timeout_ms = 30000,
                                        .topic_data = {.items = &topic, .n = 1}};
-        int r = parts ? build_batch(o, &batch, &s->records) : -ENOMEM;
+        int r = parts ? build_batch(o, s->sent, &batch, &s->records) : -ENOMEM;
 
         if (r < 0)
                 return r;
@@ -68,7 +74,7 @@ static int build_request(struct sender *s)
                         .records = {.data = batch.data, .len = (int32_t)batch.len}};
         s->records *= n;
         s->records_bytes = batch.len * n;
-        buf_init(&s->frame, MAX_FRAME_BYTES);
+        s->frame.len = 0;
         return wire_encode_request(&produce_request_wire, VERSION, 0, "lean", &body, &s->frame);
 }
 
@@ -89,6 +95,10 @@ static int check_answer(struct lean_conn *c)
 
 static int send_one(struct sender *s, int64_t due_us)
 {
+        int r = s->c->options->producer_id >= 0 ? build_request(s) : 0;
+
+        if (r < 0)
+                return r;
         store_be32(s->frame.data + AT_CORRELATION, (uint32_t)s->sent);
         s->since_us[s->sent++ % MAX_UNANSWERED] = due_us;
         return lean_send(s->c, &s->frame);
@@ -154,6 +164,7 @@ int lean_produce(struct lean_conn *c)
         if (!s)
                 return -ENOMEM;
         s->c = c;
+        buf_init(&s->frame, MAX_FRAME_BYTES);
         r = build_request(s);
         if (r == 0) {
                 s->total = MAX(c->goal_bytes / (int64_t)s->records_bytes, (int64_t)1);
