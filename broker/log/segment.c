@@ -286,9 +286,12 @@ static void note_maxima(struct segment *s, const struct batch_meta *b)
 
 static void note_in_indexes(struct segment *s, const struct batch_meta *b)
 {
+        bool needs_paths =
+                !sparse_index_appends_in_memory(&s->offsets) || !sparse_index_appends_in_memory(&s->times);
         struct index_paths p;
 
-        if (index_paths(s, &p) < 0)
+        p.offsets[0] = p.times[0] = '\0';
+        if (needs_paths && index_paths(s, &p) < 0)
                 return; /* a hint less */
         offset_index_append(&s->offsets, p.offsets, (int32_t)(b->last_offset - s->base_offset),
                             (int32_t)b->position);

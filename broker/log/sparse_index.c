@@ -190,6 +190,11 @@ static bool make_room(struct sparse_index *x, const char *path)
         return true;
 }
 
+bool sparse_index_appends_in_memory(const struct sparse_index *x)
+{
+        return x->loaded && x->n > x->tail_first && x->n - x->tail_first < TAIL_MAX;
+}
+
 static void append(struct sparse_index *x, const char *path, const struct entry *e)
 {
         struct entry last = {0};

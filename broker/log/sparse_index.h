@@ -43,6 +43,8 @@ int sparse_index_reset(struct sparse_index *x, const char *path) must_check;
 /* Write out what is only in memory, and cut the file to that. */
 int sparse_index_write(struct sparse_index *x, const char *path) must_check;
 
+/* Whether the next append stays in memory, and so needs no path. */
+bool sparse_index_appends_in_memory(const struct sparse_index *x);
 /* The append functions ignore an entry that does not grow, and drop one for which there is neither memory nor
  * disk space. */
 void offset_index_append(struct sparse_index *x, const char *path, int32_t offset, int32_t position);
