@@ -333,7 +333,7 @@ static int append_own(struct partition_log *l, bool of_client, uint8_t *data, si
                 r = write_group(l, &g, now_ms);
         if (r < 0)
                 return r;
-        log_keep_newest(l, base, data, (size_t)meta.size);
+        log_keep_newest(l, base, data, (size_t)meta.size, of_client && repacked.len == 0);
         info_add(&info, &meta);
         *ret = info;
         return 0;

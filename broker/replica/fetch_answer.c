@@ -132,6 +132,23 @@ static void read_part(struct fetch_op *op, struct fetch_part *part, bool lease, 
         rd->n += part->read_n;
 }
 
+/* All of a follower's records are copied, and a buffer that grew with each partition would move them again.
+ */
+static void reserve_for_follower(const struct fetch_op *op, bool lease, size_t limit, struct buf *records)
+{
+        size_t bytes = 0;
+
+        for (size_t i = 0; i < op->n_parts && bytes < limit; i++) {
+                struct fetch_part *part = op->parts[i];
+
+                if (part->p && part->state.bytes == 0)
+                        fetch_part_refresh(part, lease);
+                if (part->p && !part->state.throttled)
+                        bytes += MIN((size_t)part->state.bytes, part->max_bytes);
+        }
+        (void)!buf_reserve(records, MIN(bytes, limit)); /* each read reserves what it needs anyway */
+}
+
 /* The first ration goes to the partitions in the order of the request. The second begins at an arbitrary one
  * of the rest. Otherwise a client that keeps its order would never get those, although its own limit has room
  * for them. */
@@ -139,6 +156,8 @@ static void read_parts(struct fetch_op *op, bool lease, struct reading *rd)
 {
         size_t limit = response_limit(op), served = 0, rest, start;
 
+        if (op->replica_id >= 0)
+                reserve_for_follower(op, lease, limit, &rd->r->records);
         rd->copy_limit = MAX(COPY_RATION_BYTES, (size_t)MAX(op->min_bytes, 0));
         while (served < op->n_parts && !has_copied_enough(op, rd))
                 read_part(op, op->parts[served++], lease, limit, rd);

@@ -156,7 +156,9 @@ static void count_bytes(struct partition *p, int64_t offset, int64_t bound, stru
         ret->most_bytes = cache_load_most_bytes(p->log, offset);
         partition_load_state(p, offset, ret);
         ret->cold = ret->load == LOAD_UNDER_WAY || (ret->load == LOAD_NONE && is_presumed_cold(p, offset));
-        if (!ret->cold) {
+        if (!ret->cold && bound == partition_log_end_offset(p->log))
+                ret->bytes = (int64_t)partition_log_newest_bytes(p->log, offset);
+        if (!ret->cold && ret->bytes == 0) {
                 read_attempt_begin();
                 ret->bytes = partition_log_bytes_between(p->log, offset, bound);
                 ret->cold = read_attempt_end(&miss);

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "base/zalloc.h"
+#include "log/newest_batch.h"
 #include "log/segment.h"
 #include "wire/internal_topics.h"
 #include "log/produced_core.h"
@@ -578,6 +579,7 @@ static void append_some(struct produce_op *op, bool is_abandoned)
                 refuse_rest(op, KAFKA_NOT_LEADER_OR_FOLLOWER);
         else if (op->acks < -1 || op->acks > 1)
                 refuse_rest(op, KAFKA_INVALID_REQUIRED_ACKS);
+        log_begin_borrowing();
         while (op->n_appended < op->n && (op->n_appended == first || !op->call.should_pause ||
                                           !op->call.should_pause(op->call.userdata)))
                 append_next(op);
@@ -588,6 +590,7 @@ static void append_some(struct produce_op *op, bool is_abandoned)
         if (op->n_appended == op->n)
                 waiting = append_deferred(op, &later);
         purgatory_wake(&later);
+        log_end_borrowing();
         if (waiting)
                 await_room(op, waiting);
         else if (op->n_appended < op->n)

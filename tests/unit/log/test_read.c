@@ -349,9 +349,36 @@ static void the_copy_of_the_newest_batch_is_served_only_while_the_log_ends_with_
         partition_log_free(l);
 }
 
+static void a_large_batch_is_served_only_while_its_request_is_borrowed(void **state)
+{
+        static const uint8_t value[2000];
+        const struct record_spec record = {.key = WIRE_NULL_BYTES, .value = {value, sizeof(value)}};
+        struct partition_log *l = log_of(state, 5, (struct made){0});
+        cleanup_with(buf_donep) struct buf request = {0}, copy = {0}, stored = {0};
+        struct log_append_info info;
+        size_t n;
+
+        assert_int_equal(record_batch_build(&RECORD_BATCH_SPEC_PLAIN, &record, 1, &request), 0);
+        assert_int_equal(partition_log_append_leader(l, request.data, request.len, 1, 0, &info), 0);
+        assert_int_equal(partition_log_newest_bytes(l, 5), 0);
+
+        log_begin_borrowing();
+        assert_int_equal(partition_log_append_coordinator(l, request.data, request.len, 1, 0, &info), 0);
+        assert_int_equal(partition_log_newest_bytes(l, 6), 0);
+        assert_int_equal(partition_log_append_leader(l, request.data, request.len, 1, 0, &info), 0);
+        assert_int_equal(partition_log_read(l, 7, 8, 10000, true, &stored, &n), 0);
+        assert_int_equal(partition_log_copy_newest(l, 7, n, &copy), n);
+        assert_memory_equal(copy.data, stored.data, n);
+        log_end_borrowing();
+        assert_int_equal(partition_log_copy_newest(l, 7, n, &copy), 0);
+        partition_log_free(l);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(a_large_batch_is_served_only_while_its_request_is_borrowed,
+                                                tmpdir_setup, tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(
                         the_copy_of_the_newest_batch_is_served_only_while_the_log_ends_with_it, tmpdir_setup,
                         tmpdir_teardown),
