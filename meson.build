@@ -18,6 +18,8 @@ add_project_arguments(cc.get_supported_arguments([
         '-Wvla', '-Wpointer-arith', '-Wwrite-strings', '-Wimplicit-fallthrough', '-Wundef',
         '-fno-strict-aliasing', '-fno-omit-frame-pointer',
     ]), language: 'c')
+# The libraries are static, so a call within a file may be inlined.
+add_project_arguments(cc.get_supported_arguments('-fno-semantic-interposition'), language: 'c')
 add_project_arguments('-D_GNU_SOURCE', '-DSTEPDOWN_VERSION="@0@"'.format(meson.project_version()), language: 'c')
 
 if get_option('b_ndebug') != 'false'

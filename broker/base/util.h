@@ -7,6 +7,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+/* For a loop in which the calls would cost more than the work. */
+#define inlines_callees __attribute__((flatten))
+
 #define must_check        __attribute__((warn_unused_result))
 #define printf_like(a, b) __attribute__((format(printf, a, b)))
 #define cleanup_with(fn)  __attribute__((cleanup(fn)))

@@ -122,6 +122,17 @@ static inline must_check int cursor_get_varint_bits(struct cursor *c, unsigned b
         const uint8_t *p = c->pos;
         uint64_t v = 0;
 
+        /* Nearly every number in a record has one or two bytes. */
+        if (p < c->end && p[0] < 0x80) {
+                c->pos = p + 1;
+                *ret = p[0];
+                return 0;
+        }
+        if (cursor_left(c) >= 2 && p[1] < 0x80) {
+                c->pos = p + 2;
+                *ret = (p[0] & 0x7fU) | (uint64_t)p[1] << 7;
+                return 0;
+        }
         for (unsigned shift = 0; shift < bits && p < c->end; shift += 7) {
                 uint64_t group = *p & 0x7f;
 

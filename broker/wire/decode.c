@@ -273,7 +273,8 @@ static int decode_tags(struct decoder *d, const struct wire_struct *s, void *ret
         return 0;
 }
 
-static int decode_struct(struct decoder *d, const struct wire_struct *s, void *ret)
+/* @ret is zeroed. */
+inlines_callees static int decode_struct(struct decoder *d, const struct wire_struct *s, void *ret)
 {
         int r;
 
@@ -281,7 +282,7 @@ static int decode_struct(struct decoder *d, const struct wire_struct *s, void *r
                 const struct wire_field *f = &s->fields[i];
 
                 if (f->tagged || !wire_field_in(f, d->version)) {
-                        wire_set_default(f, wire_member(f, ret));
+                        wire_set_default_of_zeroed(f, wire_member(f, ret));
                         continue;
                 }
                 r = decode_field(d, f, ret);

@@ -128,7 +128,7 @@ void wire_set_default(const struct wire_field *f, void *member)
         }
 }
 
-static bool struct_is_default(const struct wire_struct *s, const void *value)
+inlines_callees static bool struct_is_default(const struct wire_struct *s, const void *value)
 {
         for (size_t i = 0; i < s->n_fields; i++)
                 if (!wire_is_default(&s->fields[i], wire_member(&s->fields[i], value)))
@@ -174,8 +174,9 @@ bool wire_is_default(const struct wire_field *f, const void *member)
 
 void wire_init_struct(const struct wire_struct *s, void *element)
 {
+        memset(element, 0, s->size);
         for (size_t i = 0; i < s->n_fields; i++)
-                wire_set_default(&s->fields[i], wire_member(&s->fields[i], element));
+                wire_set_default_of_zeroed(&s->fields[i], wire_member(&s->fields[i], element));
 }
 
 void *wire_new_array(const struct wire_struct *s, size_t n, struct arena *a)
@@ -192,7 +193,6 @@ void *wire_new_array(const struct wire_struct *s, size_t n, struct arena *a)
 
 void wire_init(const struct wire_message *m, void *body)
 {
-        memset(body, 0, m->body.size);
         wire_init_struct(&m->body, body);
 }
 

@@ -17,7 +17,7 @@ struct encoder {
 static int encode_struct(struct encoder *e, const struct wire_struct *s, const void *value);
 
 /* Room for @n more bytes; they count as written. */
-static int put(struct encoder *e, size_t n, uint8_t **ret)
+static inline int put(struct encoder *e, size_t n, uint8_t **ret)
 {
         int r;
 
@@ -47,7 +47,12 @@ static int put_bytes(struct encoder *e, const void *data, size_t n)
 
 static int put_int8(struct encoder *e, int8_t v)
 {
-        return put_bytes(e, &v, 1);
+        uint8_t *p;
+        int r = put(e, 1, &p);
+
+        if (r == 0)
+                *p = (uint8_t)v;
+        return r;
 }
 
 static int put_int16(struct encoder *e, int16_t v)
@@ -94,7 +99,7 @@ static int put_uvarint(struct encoder *e, uint32_t v)
 {
         uint8_t bytes[UVARINT_MAX_BYTES];
 
-        return put_bytes(e, bytes, format_uvarint(v, bytes));
+        return v < 0x80 ? put_int8(e, (int8_t)v) : put_bytes(e, bytes, format_uvarint(v, bytes));
 }
 
 /* Of arrays, bytes and records (@is_string false) or strings. Below zero is null. */
@@ -245,14 +250,10 @@ static bool is_sent_tagged(const struct encoder *e, const struct wire_field *f, 
 }
 
 /* Ascending, as the tables list them; a default is left out (KIP-482). */
-static int encode_tags(struct encoder *e, const struct wire_struct *s, const void *value)
+static int encode_tags(struct encoder *e, const struct wire_struct *s, const void *value, uint32_t n)
 {
-        uint32_t n = 0;
-        int r;
+        int r = put_uvarint(e, n);
 
-        for (size_t i = 0; i < s->n_fields; i++)
-                n += is_sent_tagged(e, &s->fields[i], value);
-        r = put_uvarint(e, n);
         if (r < 0 || n == 0)
                 return r;
 
@@ -266,8 +267,9 @@ static int encode_tags(struct encoder *e, const struct wire_struct *s, const voi
         return 0;
 }
 
-static int encode_struct(struct encoder *e, const struct wire_struct *s, const void *value)
+inlines_callees static int encode_struct(struct encoder *e, const struct wire_struct *s, const void *value)
 {
+        uint32_t n_tagged = 0;
         int r;
 
         for (size_t i = 0; i < s->n_fields; i++) {
@@ -278,13 +280,15 @@ static int encode_struct(struct encoder *e, const struct wire_struct *s, const v
                                 return -EINVAL;
                         continue;
                 }
-                if (f->tagged)
+                if (f->tagged) {
+                        n_tagged += is_sent_tagged(e, f, value);
                         continue;
+                }
                 r = encode_field(e, f, value);
                 if (r < 0)
                         return r;
         }
-        return e->flexible ? encode_tags(e, s, value) : 0;
+        return e->flexible ? encode_tags(e, s, value, n_tagged) : 0;
 }
 
 int wire_encode_around(const struct wire_message *m, int16_t version, const void *body, struct buf *out,

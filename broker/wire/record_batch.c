@@ -123,8 +123,8 @@ int record_check(const struct record_batch *b, const struct record *record, cons
         return 0;
 }
 
-int record_batch_check_records(const struct record_batch *b, struct record_iter it,
-                               const struct record_rules *rules, int64_t *ret_max_timestamp)
+inlines_callees int record_batch_check_records(const struct record_batch *b, struct record_iter it,
+                                               const struct record_rules *rules, int64_t *ret_max_timestamp)
 {
         int64_t max = RECORD_NO_TIMESTAMP;
         struct record record;

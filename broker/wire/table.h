@@ -178,3 +178,9 @@ void wire_set_int(const struct wire_field *f, void *member, int64_t value);
 /* Give the member of @f at @member its default, or ask whether it has it. */
 void wire_set_default(const struct wire_field *f, void *member);
 bool wire_is_default(const struct wire_field *f, const void *member);
+
+static inline void wire_set_default_of_zeroed(const struct wire_field *f, void *member)
+{
+        if (f->default_int != 0 || f->default_null || (f->type == WIRE_STRUCT && !f->array))
+                wire_set_default(f, member);
+}
