@@ -15,9 +15,10 @@
 #include "transport/peer.h"
 #include "transport/subject.h"
 
-#define RECORD_BYTES ((size_t)16384)
-#define READ_BYTES   (7 * RECORD_BYTES) /* of ciphertext, for one recv() */
-#define WRITE_BYTES  (7 * RECORD_BYTES) /* encrypted for one send() */
+#define RECORD_BYTES          ((size_t)16384)
+#define RECORD_OVERHEAD_BYTES 32                 /* with an AEAD cipher */
+#define READ_BYTES            (7 * RECORD_BYTES) /* of ciphertext, for one recv() */
+#define WRITE_BYTES           (7 * RECORD_BYTES) /* encrypted for one send() */
 
 #define CIPHER_POLICY " (unlike Java, Stepdown has no cipher suite with RSA key exchange or SHA-1)"
 
@@ -282,15 +283,28 @@ ssize_t stream_read(int fd, struct tls_stream *t, const struct iovec *iov, int n
         return t ? tls_read(t, iov, n) : result_of(readv(fd, iov, n));
 }
 
+/* A buffer that grew with each record would move the earlier ones again. */
+static int reserve_ciphertext(struct tls_stream *t, const struct iovec *iov, size_t n)
+{
+        size_t bytes = 0, records = 0;
+
+        for (size_t i = 0; i < n && bytes < WRITE_BYTES; i++) {
+                size_t len = MIN(iov[i].iov_len, WRITE_BYTES - bytes);
+
+                bytes += len;
+                records += len / RECORD_BYTES + 1;
+        }
+        return buf_reserve(&t->out, bytes + records * RECORD_OVERHEAD_BYTES);
+}
+
 static int seal(struct tls_stream *t, const struct iovec *iov, size_t n)
 {
+        if (reserve_ciphertext(t, iov, n) < 0)
+                return -ECONNRESET;
         for (size_t i = 0; i < n; i++)
                 for (size_t at = 0; at < iov[i].iov_len && t->out_plain_bytes < WRITE_BYTES;) {
                         size_t len = MIN(iov[i].iov_len - at, WRITE_BYTES - t->out_plain_bytes);
-                        ssize_t r =
-                                buf_reserve(&t->out, len) < 0
-                                        ? -1
-                                        : gnutls_record_send(t->session, (char *)iov[i].iov_base + at, len);
+                        ssize_t r = gnutls_record_send(t->session, (char *)iov[i].iov_base + at, len);
 
                         if (r <= 0)
                                 return -ECONNRESET;
