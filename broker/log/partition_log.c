@@ -299,6 +299,11 @@ struct partition_log *partition_log_unref(struct partition_log *l)
 }
 DEFINE_FREEP(struct partition_log, partition_log_unref)
 
+int64_t partition_log_loaded_end_offset(const struct partition_log *l)
+{
+        return l->loaded_end;
+}
+
 int partition_log_open(const char *dir, const struct log_config *config, int64_t recovery_point, bool clean,
                        struct partition_log **ret)
 {
@@ -327,6 +332,7 @@ int partition_log_open_compacted(const char *dir, const struct log_config *confi
                 return r;
         partition_log_restore_clean(l, cleaner_offset);
         log_find_set_aside(l);
+        l->loaded_end = atomic_load(&l->end_offset);
         *ret = TAKE_PTR(l);
         return 0;
 }

@@ -72,6 +72,8 @@ partition_log_unref(struct partition_log *l); /* the last one frees, and writes 
 
 int64_t partition_log_start_offset(const struct partition_log *l); /* may lie within a segment, and a batch */
 int64_t partition_log_end_offset(const struct partition_log *l);   /* LEO: next offset to write */
+/* The end offset at which this process opened the log. */
+int64_t partition_log_loaded_end_offset(const struct partition_log *l);
 int64_t partition_log_recovery_point(const struct partition_log *l);
 bool partition_log_is_blank(const struct partition_log *l); /* never had a record, and is no topic's yet */
 /* Does it refuse everything since a storage error? Any thread. */

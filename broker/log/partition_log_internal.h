@@ -75,6 +75,7 @@ struct partition_log {
 
         /* The checkpointed recovery point and high watermark at the load. */
         int64_t synced_end, committed_end;
+        int64_t loaded_end; /* the end offset after the load */
 
         atomic_bool has_set_aside;
         /* It was set aside in this broker epoch, and is whole again at this end offset; -1: it was not. */

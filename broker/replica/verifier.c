@@ -37,6 +37,7 @@ struct verifier {
         int64_t segment_end;          /* the segment that ends there has been checked as a file */
         int64_t regular_due_ms, reported_ms;
         bool is_regular;     /* false: an extra pass */
+        bool has_passed;     /* a regular pass has ended */
         size_t n_postponed;  /* unverified replicas that this pass has skipped */
         size_t n_unreported; /* replicas verified since reported_ms */
         size_t next_spot;
@@ -80,6 +81,10 @@ static bool continue_partition(struct verifier *v, struct partition *p)
         if (v->end_offset < 0) {
                 v->offset = v->segment_end = 0;
                 v->end_offset = partition_log_end_offset(log);
+                /* This process has checked the rest when it appended it, and too recently to suspect the
+                 * disk. */
+                if (!v->has_passed)
+                        v->end_offset = MIN(v->end_offset, partition_log_loaded_end_offset(log));
         }
         v->offset = MAX(v->offset, partition_log_start_offset(log));
         checks_file = v->offset < v->end_offset && v->offset >= v->segment_end;
@@ -156,6 +161,7 @@ static void end_pass(struct verifier *v, int64_t now_ms)
         bool is_complete = v->n_postponed == 0;
         int64_t pause_ms = is_complete ? v->regular_due_ms - now_ms : EXTRA_PASS_MS;
 
+        v->has_passed |= v->is_regular;
         replica_snapshot_free(&v->pass);
         report_verified(v, now_ms);
         log_manager_set_verifying(v->m->logs, !is_complete);
