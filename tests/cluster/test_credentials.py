@@ -58,6 +58,20 @@ class Credentials(unittest.TestCase):
         self.assertEqual(self.write("--hosts", "b1,b2"), ["hosts/b2"])
         self.assertLess(before.items(), self.files().items())
 
+    def test_the_key_decides_which_of_two_trusted_cas_issues(self):
+        self.write("--hosts", "b1")
+        new = shutil.move(self.dir, self.dir.with_name("new"))
+        self.write("--hosts", "b1")
+        with open(self.dir / "cluster/ca.crt", "ab") as bundle:
+            bundle.write((new / "cluster/ca.crt").read_bytes())
+        self.assertEqual(self.write("--hosts", "b1"), [])
+        shutil.copy(new / "ca.key", self.dir)
+        self.assert_fails("from another CA", "--hosts", "b1")
+        shutil.copytree(new / "hosts", self.dir / "hosts", dirs_exist_ok=True)
+        self.assertEqual(self.write("--hosts", "b1,b2"), ["hosts/b2"])
+        shutil.copy(new / "cluster/ca.crt", self.dir / "cluster")
+        self.assertTrue(self.verifies("hosts/b2"))
+
     def test_a_renewal_keeps_the_keys_the_passwords_and_the_earlier_names(self):
         self.write("--namespace", "123", "--hosts", "*.kafka.example", days=-400)
         self.assertEqual(self.write("--namespace", "123", "--hosts", "*.kafka.example", days=-100), [])

@@ -267,6 +267,30 @@ int authority_provide(const struct authority *ca, const char *dir, char *const *
         return previous && is_current(previous, key, names) ? 0 : issue(ca, path, key, previous, names, why);
 }
 
+/* While a CA is being replaced, the file holds two certificates, and the key says which of them issues. */
+static void choose_from_bundle(struct authority *ca)
+{
+        cleanup_with(key_freep) gnutls_x509_privkey_t key = NULL;
+        cleanup_with(buf_donep) struct buf pem = {0};
+        gnutls_x509_crt_t *all = NULL;
+        struct reason ignored; /* issue() reports a key that is missing or wrong */
+        unsigned n = 0;
+
+        if (load_key(ca->key_path, &key, &ignored) <= 0 ||
+            read_pem(ca->certificate_path, &pem, &ignored) <= 0 ||
+            gnutls_x509_crt_list_import2(&all, &n, &(gnutls_datum_t){pem.data, (unsigned)pem.len},
+                                         GNUTLS_X509_FMT_PEM, 0) < 0)
+                return;
+        for (unsigned i = 0; i < n; i++) {
+                if (!is_pair(ca->certificate, key) && is_pair(all[i], key)) {
+                        gnutls_x509_crt_deinit(ca->certificate);
+                        ca->certificate = TAKE_PTR(all[i]);
+                }
+                gnutls_x509_crt_deinit(all[i]);
+        }
+        gnutls_free(all);
+}
+
 int authority_open(struct authority *ca, struct reason *why)
 {
         cleanup_with(certificate_freep) gnutls_x509_crt_t c = NULL;
@@ -275,6 +299,8 @@ int authority_open(struct authority *ca, struct reason *why)
         char name[COMMON_NAME_MAX + 1];
         int r = load_certificate(ca->certificate_path, &ca->certificate, why);
 
+        if (r > 0)
+                choose_from_bundle(ca);
         if (r != 0)
                 return MIN(r, 0);
         /* With an existing key, the new certificate is that of the same CA. */
