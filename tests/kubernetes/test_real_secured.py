@@ -38,6 +38,44 @@ class Rendered(SecuredCase):
         return int(self.zookeeper_state(0)["Zxid"], 16)
 
 
+class DeletedServers(SecuredCase):
+    def server(self, number):
+        return self.pods(self.namespace).get(f"stepdown-zookeeper-{number}", {"metadata": {"uid": None}})
+
+    def log(self, number):
+        return self.shell(f"kubectl -n streams logs stepdown-zookeeper-{number}", check=False).stdout
+
+    def delete_and_await_hooks(self, *numbers):
+        self.kubectl("delete", "pod", "--wait=false", *(f"stepdown-zookeeper-{number}" for number in numbers))
+        c.wait_for("the last one waits", lambda: "stops when both others are ready" in self.log(numbers[-1]), 60, 1)
+
+    def wait_replaced(self, servers):
+        c.wait_for("the pods are replaced", lambda: all(
+            self.server(number)["metadata"]["uid"] not in (None, pod["metadata"]["uid"])
+            for number, pod in servers.items()), 300, 1)
+
+    def test_every_wait_ends_and_one_server_has_each_volume(self):
+        self.shell(WITH_HELM)
+        self.wait_ready(self.namespace, 6)
+        self.add_application()
+        before = {number: self.server(number) for number in (0, 1)}
+        with self.writing():
+            self.delete_and_await_hooks(0, 1)
+            self.kubectl("delete", "pod", "stepdown-zookeeper-1", "--force", "--grace-period=0")
+            c.wait_for("its successor waits", lambda: "released the volume" in self.log(1), 60, 1)
+            self.wait_replaced(before)
+            self.wait_ready(self.namespace, 6)
+
+        self.kubectl("cordon", self.server(0)["spec"]["nodeName"])
+        self.addCleanup(self.plane.kubectl, "uncordon", self.server(0)["spec"]["nodeName"])
+        self.kubectl("delete", "pod", "stepdown-zookeeper-0")
+        before = {2: self.server(2)}
+        self.delete_and_await_hooks(2)
+        self.shell(self.log(2).split("To stop it anyway: ")[1].splitlines()[0].replace("kubectl", "kubectl -n streams"),
+                   check=False)  # the container may end before the command does
+        self.wait_replaced(before)
+
+
 class FromChart07(SecuredCase):
     @classmethod
     def import_images(cls):

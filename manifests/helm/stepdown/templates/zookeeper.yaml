@@ -127,6 +127,6 @@ spec:
     - from: [{podSelector: {matchLabels: {app.kubernetes.io/name: stepdown}}}]
       ports: [{port: 2181}]
     - from: [{podSelector: {matchLabels: {{ fromYaml $labels | toJson }}}}]
-      ports: [{port: 2888}, {port: 3888}]
+      ports: [{port: 2181}, {port: 2888}, {port: 3888}]
 {{- end }}
 {{- end }}
