@@ -133,6 +133,21 @@ class FirstYear(PlaybookCase):
                     event()
 
 
+class LostHost(PlaybookCase):
+    def test_the_others_get_a_certificate_that_cannot_wait(self):
+        self.offer(debs.built())
+        self.variables["stepdown_zookeeper_settings"] = {"dataDir": "/srv/zookeeper"}
+        self.play(prefix="faketime -f -355d ")
+        self.on(1, "test -s /srv/zookeeper/version-2/currentEpoch")
+        self.on(3, "systemctl stop zookeeper")
+        self.assertIn("not in the quorum", self.assert_restarts([0, 0], options="--limit b1,b2", fails=True,
+                                                                stepdown_deadline_seconds=5))
+        for i in (1, 2):
+            lasts = f"openssl s_client -connect b{i}:9092 | openssl x509 -checkend {300 * 86400}"
+            c.wait_for("it has the new certificate",
+                       lambda s=lasts: self.control(s, check=False).returncode == 0, 60, 1)
+
+
 class EarlierCluster(PlaybookCase):
     """Hosts of the first playbook, whose CA has no name of its own, and their bad days."""
 

@@ -68,7 +68,8 @@
       ansible.builtin.import_tasks: start.yml
 
 # Neither needs a restart. No stop is possible while the hosts' tokens differ, or while a certificate has expired.
-- name: Replace the admin token, and an expired certificate
+# One that is about to expire cannot await the turns either, because a lost host holds them up.
+- name: Replace the admin token, and a certificate that is about to expire
   ansible.builtin.import_tasks: write.yml
   vars:
     stepdown_writes: "{{ ['token'] + stepdown_down | intersect(['credentials']) }}"

@@ -4,6 +4,20 @@
   vars:
     stepdown_writes: [zookeeper]
 
+# Debian's package does this for its own directory.
+- name: Create the data directory, with a link to the server's ID
+  ansible.builtin.file:
+    path: "{{ item.path }}"
+    src: "{{ item.src | default(omit) }}"
+    state: "{{ item.state }}"
+    owner: zookeeper
+    group: zookeeper
+    follow: false
+  loop:
+    - {path: "{{ stepdown_data_dir }}", state: directory}
+    - {path: "{{ stepdown_data_dir }}/myid", state: link, src: /etc/zookeeper/conf/myid}
+  when: stepdown_data_dir != '/var/lib/zookeeper' and not ansible_check_mode
+
 - name: Start or restart ZooKeeper
   ansible.builtin.systemd:
     name: zookeeper
