@@ -6,6 +6,7 @@ on:
   pull_request:
   schedule:
     - cron: "17 2 * * *"
+    - cron: "47 3 1 * *"
   workflow_dispatch:
 
 permissions:
@@ -43,10 +44,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # A change runs .ci/run, which is 0 here. A nightly or manual run has the shards of ./check --all.
+        # A change runs .ci/run, which is 0 here. Other runs have shards: of ./check --release every night, and of
+        # ./check --all every month or on request.
         shard: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
-          && '[0]' || '[1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18,19,20,21,22,23,24]') }}
+          && '[0]' || github.event.schedule == '17 2 * * *' && '[1,2,3,4,5,6]'
+          || '[1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18,19,20,21,22,23,24]') }}
     container:
       image: debian:12
       # The tests boot systemd and kubelets, and keep their clusters' files in memory.
@@ -82,7 +85,7 @@ jobs:
         with:
           node-version: 20
       - if: matrix.shard != 0
-        run: ./check --all --shard ${{ matrix.shard }}/24
+        run: ./check ${{ github.event.schedule == '17 2 * * *' && '--release' || '--all' }} --shard ${{ matrix.shard }}/${{ strategy.job-total }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

@@ -8,6 +8,39 @@ permissions:
   contents: read
 
 jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    container:
+      image: debian:12
+      # The tests boot systemd and kubelets, and keep their clusters' files in memory.
+      options: --privileged --init --shm-size=8g --volume /tmp
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates git
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the upgrade tests build the released commits
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$PWD"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      # Some of the Kafka clients under test need Go or Node.js.
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: ./check --release
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs
+          path: build/check
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 240
@@ -46,7 +79,7 @@ jobs:
 
   # Only the remaining jobs have credentials, and they run nothing that the build has downloaded.
   publish:
-    needs: build
+    needs: [check, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

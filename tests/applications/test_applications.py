@@ -16,6 +16,7 @@ from kafka_apps import TIMEOUT_S, Appender, ApplicationCase
 from kafka_connect import WORKER, rest
 from secure_cluster import write_properties
 
+TIER = "release"
 PARTITIONS = 3
 OPENS = [f"--add-opens=java.base/{package}=ALL-UNNAMED"
          for package in ("java.lang", "java.lang.invoke", "java.util", "java.nio", "java.net", "sun.nio.ch")]

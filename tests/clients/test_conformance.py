@@ -5,6 +5,7 @@ import unittest
 from conformance import Group, assert_conform, assert_roll_is_unnoticed, confluent, java, programs
 from harness import ClusterCase
 
+TIER = "release"
 KIP_848 = "group.protocol=consumer"
 
 

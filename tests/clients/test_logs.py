@@ -18,6 +18,7 @@ from harness import PATIENT, ClusterCase
 from kafka_link import Link
 from stock_kafka import StockKafka
 
+TIER = "monthly"
 TOPIC = "logs"
 PLAIN, PRODUCERS, COMPRESSED, TRANSACTIONS, TRIMMED = PARTITIONS = range(5)
 SETTINGS = {"cleanup_policy": "compact,delete", "segment_bytes": 1 << 20, "min_cleanable_dirty_ratio": 0,

@@ -16,6 +16,8 @@ from secure_cluster import MECHANISMS, SecureCluster, jaas, password, write_prop
 sys.path.append(str(c.ROOT / "tests" / "bench"))
 from kraft_cluster import KraftCluster
 
+TIER = "release"
+
 
 def for_java(settings):
     result = {"security.protocol": settings["security.protocol"], "ssl.truststore.type": "PEM",

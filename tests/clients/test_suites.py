@@ -22,6 +22,7 @@ from host_cluster import CLONE_NEWNET
 from oauth_cluster import OAuthCluster
 from token_server import TokenServer
 
+TIER = "monthly"
 AUTHORIZER = {"authorizer.class.name": "AclAuthorizer", "allow.everyone.if.no.acl.found": True}
 # Races inside librdkafka's tests, by their exact message, so that any other failure of these tests still counts.
 RACES = {

@@ -11,6 +11,8 @@ from harness import PATIENT, ClusterCase
 from kafka_link import Link
 from txn_link import Producer, leader, wait_committed
 
+TIER = "monthly"
+
 
 class ToolCase(ClusterCase):
     sidecars = False

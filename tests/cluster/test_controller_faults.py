@@ -24,6 +24,7 @@ from controller_history import History
 from harness import ClusterCase, Load
 from zk_client import ZooKeeperClient, ZooKeeperError
 
+TIER = "release"
 RUNS = int(os.environ.get("STEPDOWN_RUNS", "0"))
 SEED = int(os.environ.get("STEPDOWN_SEED", "0"))
 FAULTS, OPERATIONS = ("kill", "pause", "depose", "silence", "refuse"), ("drain", "reassign", "delete")

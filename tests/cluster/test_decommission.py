@@ -9,6 +9,7 @@ from collections import Counter
 
 import cluster as c
 from harness import ClusterCase, Load
+from tiers import tier
 from zk_client import ZooKeeperClient
 
 FAILED, USAGE, INCOMPLETE = 1, 64, 75
@@ -107,6 +108,7 @@ class RunningBroker(DecommissionCase):
             self.assert_nothing_lost(load)
 
 
+@tier("release")
 class Interrupted(DecommissionCase):
     def test_it_resumes_and_includes_new_topics(self):
         self.place("bulk", [[4]], min_isr=1)
@@ -125,6 +127,7 @@ class Interrupted(DecommissionCase):
             self.assert_nothing_lost(load)
 
 
+@tier("release")
 class OfflineBrokers(DecommissionCase):
     brokers = 5
 

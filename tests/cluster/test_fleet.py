@@ -10,6 +10,8 @@ from browser import PageChecks
 from harness import PATIENT, DrainCase
 from zk_client import ZooKeeperClient
 
+TIER = "release"
+
 
 class Fleet(fleet.FleetChecks, PageChecks, DrainCase):
     brokers = 4

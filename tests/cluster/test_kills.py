@@ -15,6 +15,7 @@ import unittest
 import cluster as c
 from harness import ClusterCase, Load
 
+TIER = "release"
 KILLS = int(os.environ.get("STEPDOWN_KILLS", "50"))
 SEED = int(os.environ.get("STEPDOWN_SEED", "0")) or random.randrange(1 << 30)
 PARTITIONS = 6

@@ -9,6 +9,8 @@ from certificates import Authority
 from harness import PATIENT, DrainCase
 from tcp_proxy import PASS, REFUSE, Proxy
 
+TIER = "release"
+
 
 class Maintenance(m.ReturnChecks, m.ForecastChecks, PageChecks, DrainCase):
     config = PATIENT | {"drain.slot.settle.ms": m.SETTLE_S * 1000}

@@ -8,6 +8,7 @@ import cluster as c
 from access_table import CLIENT_APIS
 from harness import PATIENT, ClusterCase
 from oauth_cluster import BearerSession, OAuthCluster, sample_tokens
+from tiers import tier
 from token_server import SigningKey
 
 
@@ -80,6 +81,7 @@ class Tokens(OAuthCase):
             self.assertIn(cause, r.stderr)
 
 
+@tier("release")
 class Provider(OAuthCase):
     def test_a_new_key_is_never_rejected_and_a_withdrawn_one_is(self):
         old = self.tokens.sign()
@@ -112,6 +114,7 @@ class Provider(OAuthCase):
         self.assertIn("jwks.endpoint.url: HTTP status 503", r.stderr)
 
 
+@tier("release")
 class OtherSettings(OAuthCase):
     config = PATIENT | {f"listener.name.sasl_plaintext.sasl.oauthbearer.{key}": value for key, value in (
         ("jwks.endpoint.refresh.ms", 200), ("sub.claim.name", "client_id"), ("expected.audience", ""))}

@@ -9,6 +9,7 @@ from harness import ClusterCase
 from on_call import OnCall
 from secure_cluster import SecureCluster
 from stock_kafka import metadata
+from tiers import tier
 from zk_client import ZooKeeperClient
 
 
@@ -53,6 +54,7 @@ class OnStepdown(OnCall, ClusterCase):
         self.assertIn("every consumer group", self.cli("topics", "delete", OFFSETS_TOPIC).stderr)
 
 
+@tier("release")
 class OfflineBroker(ClusterCase):
     brokers, sidecars = 2, False
 

@@ -9,6 +9,7 @@ import kafka_wire as k
 from harness import PATIENT, Load
 from kafka_link import Link
 from test_recovery import RecoveryCase
+from tiers import tier
 
 NONE, NOT_LEADER, TIMED_OUT = 0, 6, 7
 SESSION_S = 15  # the confirmation of an idle partition then survives a stall of 3 s
@@ -84,6 +85,7 @@ class Fence(OutageCase):
         self.assertEqual(self.readiness(), [503] * 3)
 
 
+@tier("monthly")
 class Restore(OutageCase):
     config = {**PATIENT, "zookeeper.session.timeout.ms": 8000}
 

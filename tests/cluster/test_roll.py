@@ -13,6 +13,7 @@ from pathlib import Path
 import cluster as c
 from fake_kube import FakeKube
 from harness import ClusterCase, Load
+from tiers import tier
 
 # Rolls that are killed until they get through; a release deserves twenty.
 ROLLS = int(os.environ.get("STEPDOWN_ROLLS", "1"))
@@ -127,6 +128,7 @@ class Roll(ClusterCase):
         self.assertEqual(r.stdout.count("its stop: drained"), 3, r.stdout)
         self.assertNotIn("unprotected", r.stdout)
 
+    @tier("release")
     def test_killed_at_any_moment_it_goes_on_where_it_was_and_never_are_two_down(self):
         seed = int(os.environ.get("STEPDOWN_SEED", "0")) or random.SystemRandom().randrange(1, 1 << 31)
         print(f"seed {seed}", flush=True)

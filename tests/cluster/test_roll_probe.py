@@ -9,6 +9,8 @@ import cluster as c
 from harness import ClusterCase
 from probed_roll import PROBE_TOPIC, ProbedRoll
 
+TIER = "monthly"
+
 
 class Probe(ProbedRoll, ClusterCase):
     def target(self):

@@ -17,6 +17,7 @@ import cluster as c
 import kafka_wire as k
 from harness import ClusterCase, Load, connect, read_frame
 from tcp_proxy import PASS, SILENT, Proxy
+from tiers import tier
 from zk_client import ZooKeeperClient, close_session
 
 NONE, LEADER_NOT_AVAILABLE, NOT_LEADER = 0, 5, 6
@@ -294,6 +295,7 @@ class Shuts(SessionCase):
             self.assert_nothing_lost(load.finish())
 
 
+@tier("release")
 class GivesUp(SessionCase):
     """The end of the attempts."""
 
@@ -347,6 +349,7 @@ class GivesUp(SessionCase):
         self.assert_closed_clean(b)
 
 
+@tier("release")
 class History(SessionCase):
     """R86: B1 loses its connection, keeps its process, and its session expires; B2 leads and loses; B3 leads, B4 leads and
     crashes; B1 comes back to find nobody who owns what it led. It must not go on as if nothing had happened."""

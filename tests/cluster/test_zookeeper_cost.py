@@ -13,6 +13,7 @@ from harness import PATIENT, ClusterCase
 from kafka_link import Link
 from zk_client import ZooKeeperClient
 
+TIER = "release"
 ACL = {"version": 1, "acls": [{"principal": "User:a", "permissionType": "Allow", "operation": "Read", "host": "*"}]}
 AUTHORIZER = {
     "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer",

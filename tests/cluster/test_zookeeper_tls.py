@@ -14,6 +14,7 @@ from harness import ClusterCase, Load
 from stock_kafka import JVM
 from zk_client import ZooKeeperClient, ZooKeeperError
 
+TIER = "release"
 SERVERS = (1, 2, 3)
 PAGE = manual_page.read("operating/zookeeper.md")
 FILES = c.ROOT / "units/ansible/roles/stepdown_cluster/files"

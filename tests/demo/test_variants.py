@@ -6,6 +6,8 @@ from pathlib import Path
 
 from host_cluster import HOSTS, run
 
+TIER = "monthly"
+
 
 def demo(program: str, *options: str) -> str:
     output = run(sys.executable, Path(__file__).with_name(program), *options, timeout=1200).stdout

@@ -8,6 +8,7 @@ import unittest
 import cluster as c
 import network
 from crossing import EVENTS, OPERATIONS, OWN_STATES, further, pairs
+from tiers import tier
 
 LISTS = (OPERATIONS, OWN_STATES, EVENTS)
 PAIRS = len(OWN_STATES) * len(EVENTS)
@@ -62,9 +63,11 @@ class Runs(CrossCase):
         cases = BUSY + FEW + REGRESSIONS
         self.assertRegex(self.cross(len(cases), *cases), r" forwarded=[1-9]")
 
+    @tier("release")
     def test_every_pair(self):
         self.cross(PAIRS, "--pairs")
 
+    @tier("release")
     def test_twenty_healthy_rolls_are_protected(self):
         output = self.cross(20, "--triples=20", "--operation=roll", "--state=healthy", "--event=none")
         # Each run has three stops with four accounts, and one without a roll's summary.

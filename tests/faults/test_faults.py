@@ -20,6 +20,7 @@ from racks import RACKS
 from restores import RESTORES
 from sickness import SICKNESS
 from storage import STORAGE
+from tiers import tier
 from transactions import Transactions
 from workloads import Commits, Idle, Stream, Workload
 
@@ -47,31 +48,38 @@ class FixedSchedules(unittest.TestCase):
     def test_no_acknowledged_record_is_lost_and_the_cluster_heals(self):
         self.run_schedules(SEEDS[:QUICK])
 
+    @tier("release")
     def test_the_other_schedules(self):
         self.run_schedules(SEEDS[QUICK:])
 
+    @tier("release")
     @unittest.skipUnless(os.geteuid() == 0, "mounting a file system needs root")
     def test_one_sick_broker_costs_no_record_and_the_cluster_heals(self):
         self.run_schedules(SICK_SEEDS, "--sick")
 
+    @tier("release")
     def test_planned_operations_lose_no_record_written_with_acks_1(self):
         self.run_schedules(PLANNED_SEEDS, "--planned")
 
+    @tier("release")
     def test_demotions_and_concurrent_stops_keep_every_partition_writable(self):
         self.run_schedules(RACK_SEEDS, "--racks")
 
     def test_every_replica_returns_what_was_acknowledged(self):
         self.run_schedules(STORAGE_SEEDS[:2], "--storage")
 
+    @tier("release")
     def test_the_other_storage_schedules(self):
         self.run_schedules(STORAGE_SEEDS[2:], "--storage")
 
+    @tier("release")
     def test_erased_settings_and_missed_deletions(self):
         self.run_schedules(SETTINGS_SEEDS, "--settings")
 
     def test_a_restored_zookeeper_costs_no_record_and_opens_no_access(self):
         self.run_schedules(RESTORE_SEEDS[:1], "--restores")
 
+    @tier("release")
     def test_the_other_restores(self):
         self.run_schedules(RESTORE_SEEDS[1:], "--restores")
 

@@ -18,6 +18,8 @@ from kafka_hosts import UNIT, KafkaHosts
 from kafka_load import KafkaLoad
 from stock_kafka import IsrWatch
 
+TIER = "monthly"
+
 
 class BareHosts(KafkaHosts):
     def add_programs(self, image):

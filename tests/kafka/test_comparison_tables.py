@@ -5,6 +5,7 @@ from comparison.events import EVENTS
 from comparison.shapes import SANDBOXES, SHAPES
 from comparison.table import TableCase
 
+TIER = "monthly"
 WITH_KAFKA = {
     "simple": ["stray_sigterm", "reload_and_hang"],
     "forking": ["edited_unit", "reload"],

@@ -8,6 +8,8 @@ from kafka_apps import Appender, ApplicationCase, complete_lines
 from kafka_connect import WORKER, rest
 from secure_cluster import write_properties
 
+TIER = "monthly"
+
 
 class Distributed(ApplicationCase):
     def setUp(self):

@@ -7,6 +7,7 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "faults"))
 
 from test_cross import CrossCase
 
+TIER = "release"
 CASES = ("two-stops:healthy:restart-sidecar:1", "drain:behind:crash-other:1")
 
 

@@ -22,6 +22,7 @@ from stock_kafka import StockKafka
 from txn_link import Producer, coordinator, settled, wait_committed
 from zk_client import ZooKeeperClient
 
+TIER = "release"
 SEED = int(os.environ.get("STEPDOWN_SEED") or random.randrange(1 << 30))
 REQUESTS = int(os.environ.get("STEPDOWN_REQUESTS", "300"))
 NOW = int(time.time()) * 1000

@@ -16,6 +16,7 @@ from kafka_load import KafkaLoad
 from secure_cluster import jaas, write_properties
 from stock_kafka import SLOT_TOPIC, StockKafka, StockKafkaCase, in_parallel, metadata, result_of
 
+TIER = "release"
 NEW_INSTALLATION = {"drain.slot.leaders.wait": 0}
 AUDIT = re.compile(r"Principal = User:sidecar is \w+ operation = (\w+) .* on resource = (\S+) for request = (\w+)")
 

@@ -13,6 +13,7 @@ from kafka_link import Link
 from secure_cluster import write_properties
 from stock_kafka import SLOT_TOPIC, StockKafka, StockKafkaCase, metadata, result_of
 
+TIER = "monthly"
 BUDGET_S = 8
 SETTINGS = {"deadline.policy": "block", "broker.silent.budget": f"{BUDGET_S}s", "endpoints.refresh": "2s"}
 

@@ -16,6 +16,7 @@ import time
 import cluster as c
 from stock_kafka import SLOT_TOPIC, StockKafka, StockKafkaCase, in_parallel, metadata
 
+TIER = "release"
 RUNS = int(os.environ.get("STEPDOWN_KAFKA_RUNS", "50"))
 FIRST_SEED = int(os.environ.get("STEPDOWN_SEED") or random.randrange(1 << 30))
 # A verdict rests on responses from before it. They may be this old if a process stalls.

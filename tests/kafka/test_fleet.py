@@ -12,6 +12,8 @@ from stock_kafka import StockKafka, StockKafkaCase
 sys.path.append(str(c.ROOT / "tests/upgrade"))
 import release
 
+TIER = "monthly"
+
 
 class Racks(StockKafka):
     layout = StockKafka.layout | {4: "broker"}

@@ -13,6 +13,8 @@ from kafka_hosts import KafkaHosts
 from kafka_load import KafkaLoad
 from stock_kafka import IsrWatch, in_parallel
 
+TIER = "monthly"
+
 
 class Hosts(unittest.TestCase):
     @classmethod

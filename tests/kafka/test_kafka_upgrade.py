@@ -12,6 +12,7 @@ from kafka_load import KafkaLoad
 from kafka_schema import call
 from stock_kafka import IsrWatch, in_parallel, jars, metadata
 
+TIER = "monthly"
 FOUNDERS = {i: f"StepdownDirectory{i}AAAA" for i in (1, 2, 3)}  # the first voters and their directory IDs
 NEWCOMER = 4
 

@@ -13,6 +13,7 @@ from fake_empty_logs import fake_empty_logs
 from kafka_schema import call
 from stock_kafka import CLUSTER_ID, StockKafka, metadata
 
+TIER = "monthly"
 FEATURES = ("metadata", "kraft", "group", "transaction", "eligible.leader.replicas", "share", "streams")
 TOPICS, PARTITIONS = ("a", "b"), 5100
 

@@ -8,6 +8,8 @@ import cluster as c
 from kafka_load import KafkaLoad
 from stock_kafka import IsrWatch, StockKafka, StockKafkaCase, in_parallel, result_of
 
+TIER = "monthly"
+
 
 class Restarts:
     def test_a_drain_and_its_undo(self):

@@ -16,6 +16,8 @@ from kafka_load import KafkaLoad
 from secure_cluster import write_properties
 from stock_kafka import in_parallel, is_idle
 
+TIER = "monthly"
+
 
 class ListenerChange(unittest.TestCase):
     def setUp(self):

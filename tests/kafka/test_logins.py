@@ -14,6 +14,7 @@ from secure_cluster import write_properties
 from stock_kafka import StockKafka, StockKafkaCase, result_of
 from token_server import TokenServer
 
+TIER = "monthly"
 OAUTH = "org.apache.kafka.common.security.oauthbearer"
 FILE_PROVIDER = {"config.providers": "file",
                  "config.providers.file.class": "org.apache.kafka.common.config.provider.FileConfigProvider"}

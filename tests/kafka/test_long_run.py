@@ -5,6 +5,8 @@ import unittest
 import cluster as c
 from host_cluster import HOSTS, run
 
+TIER = "monthly"
+
 
 @unittest.skipIf(run(HOSTS, "check", check=False).returncode, "no test hosts can be booted here")
 class LongRun(unittest.TestCase):

@@ -7,6 +7,8 @@ import maintenance as m
 from browser import PageChecks
 from stock_kafka import StockKafka, StockKafkaCase
 
+TIER = "monthly"
+
 
 class NoRebalance(StockKafka):
     def kafka_settings(self, _node):

@@ -9,6 +9,7 @@ from kafka_apps import ApplicationCase
 from kafka_schema import call
 from secure_cluster import write_properties
 
+TIER = "monthly"
 TOPIC, MIRRORED, GROUP, PARTITIONS = "orders", "source.orders", "billing", 2
 TOPIC_RESOURCE = 2
 MIRROR_MAKER = {

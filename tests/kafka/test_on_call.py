@@ -5,6 +5,8 @@ import unittest
 from on_call import OnCall
 from stock_kafka import StockKafka, StockKafkaCase
 
+TIER = "monthly"
+
 
 class SmallKafka(StockKafka):
     def kafka_settings(self, _node):

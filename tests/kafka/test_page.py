@@ -10,6 +10,8 @@ import monitoring
 from browser import MARKUP, PageChecks
 from stock_kafka import StockKafka, StockKafkaCase, in_parallel, result_of
 
+TIER = "monthly"
+
 
 class Zoned(StockKafka):
     def kafka_settings(self, node):

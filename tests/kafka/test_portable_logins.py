@@ -8,6 +8,7 @@ from secure_cluster import write_properties
 from stock_kafka import StockKafkaCase
 from test_logins import OAUTH, EnterpriseKafka, kerberos_entry
 
+TIER = "monthly"
 DEBIAN_CAS, RHEL_CAS = "ssl/certs/ca-certificates.crt", "pki/ca-trust/extracted/pem/tls-ca-bundle.pem"
 
 

@@ -13,6 +13,8 @@ sys.path.append(str(c.ROOT / "tests/upgrade"))
 import release
 import turns
 
+TIER = "release"
+
 
 class Released(StockKafkaCase):
     commit = release.SECOND

@@ -3,6 +3,8 @@
 from probed_roll import ProbedRoll
 from stock_kafka import StockKafkaCase
 
+TIER = "monthly"
+
 
 class Probe(ProbedRoll, StockKafkaCase):
     def target(self):

@@ -11,6 +11,7 @@ from kafka_load import KafkaLoad
 from secure_cluster import MECHANISMS, jaas, password, write_properties
 from stock_kafka import SLOT_TOPIC, StockKafka, StockKafkaCase, metadata, result_of
 
+TIER = "monthly"
 USERS = ("admin", "sidecar", "partial", "historian", "untidy", "documented", "blind", "reader")
 TURN_S = 45  # by then, one of the waiting nodes has had its turn by the clock
 

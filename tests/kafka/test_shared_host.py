@@ -13,6 +13,8 @@ from secure_cluster import write_properties
 from shared_hosts import ENSEMBLE, SECOND, install_zookeeper
 from stock_kafka import CLUSTER_ID, SETTINGS, in_parallel, jars
 
+TIER = "monthly"
+
 
 class Protected(KafkaHosts):
     def up(self) -> None:

@@ -5,6 +5,7 @@ import unittest
 from kafka_load import KafkaLoad
 from stock_kafka import SLOT_TOPIC, StockKafkaCase, metadata
 
+TIER = "monthly"
 RATE = 5000
 
 

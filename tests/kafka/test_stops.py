@@ -10,6 +10,7 @@ import kafka_wire
 from kafka_link import Link
 from stock_kafka import SLOT_TOPIC, StockKafkaCase, metadata, result_of
 
+TIER = "release"
 MESSAGE_TOO_LARGE = 10
 
 

@@ -8,6 +8,7 @@ from group_link import serving_coordinator
 from kafka_apps import ApplicationCase, complete_lines
 from kafka_schema import call
 
+TIER = "monthly"
 KEYS, PARTITIONS = 24, 4
 
 

@@ -7,6 +7,8 @@ import unittest
 from stock_kafka import StockKafka
 from txn_contract import TransactionContract
 
+TIER = "monthly"
+
 
 class OneNode(StockKafka):
     layout = {1: "broker,controller"}

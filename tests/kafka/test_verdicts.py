@@ -14,6 +14,8 @@ from kafka_link import Link
 from secure_cluster import write_properties
 from stock_kafka import SLOT_TOPIC, Node, StockKafka, StockKafkaCase, metadata, result_of
 
+TIER = "release"
+
 
 def doctor(node):
     """{name: check} of `stepdown doctor`."""

@@ -6,6 +6,8 @@ from kafka_load import KafkaLoad
 from stock_kafka import in_parallel
 from waiting_hosts import WaitingHosts
 
+TIER = "monthly"
+
 
 class Kafka(WaitingHosts):
     hosts_class, load_class = KafkaHosts, KafkaLoad

@@ -15,6 +15,7 @@ from kafka_link import Link
 from stock_kafka import StockKafka, StockKafkaCase, metadata, result_of
 from tcp_proxy import PASS, SILENT, Proxy
 
+TIER = "monthly"
 BUDGET_S = 6
 SETTINGS = {
     "deadline.policy": "block",

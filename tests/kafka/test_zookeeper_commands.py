@@ -8,6 +8,8 @@ import cluster as c
 from secure_cluster import jaas
 from stock_kafka import StockKafka, StockKafkaCase, metadata
 
+TIER = "release"
+
 
 class LoginFirst(StockKafka):
     version, layout = "3.9", dict.fromkeys((1, 2))

@@ -14,6 +14,7 @@ import cluster as c
 from control_plane import NODE_ADDRESS, ControlPlane, Pods, why_not
 from harness import Load
 
+TIER = "monthly"
 MANIFESTS = c.ROOT / "manifests"
 LABELS = "app.kubernetes.io/component=broker"
 

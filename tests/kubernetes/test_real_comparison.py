@@ -13,6 +13,7 @@ from kafka_pods import Background, is_running
 from sites import NODES, SET, FakeSite, RealSite, SiteCase
 from stock_kafka import in_parallel
 
+TIER = "monthly"
 PATIENCE_S = 60  # twice the time after which an exit opens
 
 

@@ -18,6 +18,7 @@ import cluster as c
 import downloads
 from control_plane import IMAGES, NODE_ADDRESS, ControlPlane, why_not
 
+TIER = "monthly"
 BENCH = c.ROOT / "tests/bench"
 DEV = "localhost/stepdown-dev:test"
 COMPOSE = yaml.safe_load((c.ROOT / "manifests/compose/compose.yaml").read_text())["services"]

@@ -6,6 +6,9 @@ import cluster as c
 from control_plane import why_not
 from gate_case import GATE, GateCase, import_programs
 from kafka_pods import Background, StrimziOnLocalDisks, is_running
+from tiers import tier
+
+TIER = "release"
 
 
 def broker_on(node):
@@ -29,6 +32,7 @@ class DrainCase(GateCase):
         self.wait_idle()
 
 
+@tier("commit")
 class OneDrain(DrainCase):
     def test_a_drained_node_holds_the_next_until_it_is_back(self):
         def rejection():

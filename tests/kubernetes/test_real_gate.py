@@ -26,6 +26,8 @@ from kafka_pods import (
 )
 from stock_kafka import in_parallel
 
+TIER = "monthly"
+
 
 @unittest.skipIf(why_not(), why_not())
 class StrimziPods(GateCase):

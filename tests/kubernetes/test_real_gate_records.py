@@ -17,6 +17,7 @@ from gate_case import GateCase, import_programs
 from kafka_pods import Background, Strimzi, StrimziOnLocalDisks, is_ready
 from witnesses import Witnesses
 
+TIER = "release"
 PORT = 9092
 LINK_BYTES_PER_S, BACKLOG_KB = 16000, 320  # 20 seconds, so the followers stay in the ISR
 

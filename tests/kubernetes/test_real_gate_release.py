@@ -16,6 +16,8 @@ from sites import SET, FakeSite, Idle, SiteCase
 sys.path.append(str(c.ROOT / "tests/upgrade"))
 import release
 
+TIER = "monthly"
+
 
 class ReleaseCase(SiteCase):
     nodes = 1

@@ -9,6 +9,8 @@ from control_plane import why_not
 from helm_case import SMALL, ZONE, HelmCase, host
 from host_cluster import run
 
+TIER = "monthly"
+
 
 @unittest.skipIf(why_not(), why_not())
 class Releases(HelmCase):

@@ -16,6 +16,7 @@ from kafka_load import KafkaLoad
 from kafka_pods import JAVA, import_kafka_image
 from stock_kafka import CLUSTER_ID, SETTINGS, is_idle
 
+TIER = "monthly"
 HOSTS = [f"kafka-{i}.kafka-brokers.default.svc.cluster.local" for i in range(3)]
 LABELS = {"stepdown/kafka": "true"}
 PROPERTIES = SETTINGS | {

@@ -10,6 +10,7 @@ from helm_case import host
 from host_cluster import run
 from release_case import OWN_ZOOKEEPER, ReleaseCase
 
+TIER = "monthly"
 PROMPT_S = 200  # a stop that waits for a turn takes 780 s
 
 

@@ -15,6 +15,7 @@ from helm_case import ZONE
 from kafka_pods import Api, network_of
 from test_chart import template
 
+TIER = "monthly"
 HOST = "kubernetes.io/hostname"
 SERVERS = [f"stepdown-zookeeper-{i}" for i in range(3)]
 CONTROLLERS = "serviceaccount-controller"  # the test stands in for the StatefulSets' controller

@@ -11,6 +11,7 @@ from control_plane import why_not
 from existing_unit import commands
 from helm_case import HelmCase
 
+TIER = "monthly"
 NAMESPACE, IMAGE = "kafka", "localhost/stepdown:test"
 PROGRAMS = {"broker/stepdown-broker": "usr/sbin", "sidecar/stepdown-sidecar": "usr/sbin",
             "broker/cli/stepdown": "usr/bin", "hooks/prestop": "usr/libexec/stepdown"}

@@ -17,6 +17,7 @@ from control_plane import NODE_ADDRESS, ControlPlane, why_not
 from host_cluster import run
 from test_chart import EVERYTHING, template
 
+TIER = "monthly"
 MANIFESTS = c.ROOT / "manifests"
 NO_IDS = dict.fromkeys(("runAsUser", "runAsGroup", "fsGroup"))
 ASSIGNED_ID = 1000680000

@@ -13,6 +13,8 @@ from control_plane import why_not
 from judged_pods import PASSWORD, TOPIC, USER, JudgedPods
 from release_case import ReleaseCase, is_ready
 
+TIER = "monthly"
+
 
 def resources(memory):
     return {"requests": {"cpu": "10m", "memory": "16Mi"}, "limits": {"cpu": "2", "memory": memory}}

@@ -8,6 +8,8 @@ import release
 from helm_case import COMMON
 from secured_case import WITH_HELM, WITH_RENDERED_MANIFESTS, SecuredCase
 
+TIER = "release"
+
 
 class Rendered(SecuredCase):
     def test_the_same_commands_install_it_and_renew_its_certificate(self):

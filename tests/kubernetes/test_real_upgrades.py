@@ -7,7 +7,9 @@ import cluster as c
 import release
 from helm_case import COMMON, MANIFESTS
 from release_case import BROKERS, OWN_ZOOKEEPER, ROLL, ReleaseCase, is_ready
+from tiers import tier
 
+TIER = "monthly"
 TYPO = {"log.retention.hour": 72}
 # The configuration is valid, but the broker cannot create this directory.
 FAILS_AT_RUN_TIME = [{"name": "STEPDOWN_LOG_DIRS", "value": "/proc/data"}]
@@ -38,6 +40,7 @@ class UpgradeCase(ReleaseCase):
         self.note("deleted all pods")
 
 
+@tier("commit")
 class UpgradeAndDeletion(UpgradeCase):
     dns_cache_s = 2  # CI has no time for more
 

@@ -9,6 +9,7 @@ from existing_unit import commands
 from release_case import is_ready
 from secured_case import WITH_HELM, SecuredCase
 
+TIER = "monthly"
 SERVERS = [f"stepdown-zookeeper-{i}" for i in range(3)]
 
 

@@ -10,6 +10,7 @@ from harness import ClusterCase, Load
 from host_cluster import run
 from kafka_pods import Api, Background, network_of
 
+TIER = "monthly"
 NAMESPACE = "streams"
 LABELS = {"app.kubernetes.io/name": "broker"}
 PODS = f"/api/v1/namespaces/{NAMESPACE}/pods"

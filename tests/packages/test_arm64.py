@@ -12,6 +12,7 @@ import roots
 from host_cluster import run
 from stock_kafka import StockKafkaCase
 
+TIER = "monthly"
 ENVIRONMENT = "cd /src; export PATH=/usr/lib/ccache:$PATH CCACHE_NOHASHDIR=1 DEB_BUILD_OPTIONS='noopt parallel=1'\n"
 BUILD = """
 dpkg --add-architecture arm64

@@ -9,6 +9,7 @@ import cluster as c
 import roots
 from host_cluster import run
 
+TIER = "monthly"
 STEPS = """
 cd /src
 apt-get update

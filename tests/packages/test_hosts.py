@@ -12,6 +12,7 @@ from harness import Load
 from host_cluster import HOSTS
 from hosts_case import BROKER, SIDECAR, HostsCase
 
+TIER = "release"
 INSTALL = "apt-get install -y /root/packages/*.deb"
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import cluster as c
 import roots
 
+TIER = "monthly"
 # Unlike a container or a chroot, this root can boot the test hosts, as a real machine can.
 ENTER = """
 mount --bind "$0" "$0"

@@ -16,6 +16,7 @@ from playbook_case import PlaybookCase, section
 sys.path.append(str(c.ROOT / "tests/upgrade"))
 import release
 
+TIER = "release"
 FIRST_PLAYBOOK = "5efc8057e936bcff534ab46caddafc801a7752c8"
 LAST_YEAR = "faketime -f -340d "  # so that the same commands renew the certificates today
 PLAYBOOK_ONLY = "ansible-playbook -i inventory /usr/share/ansible/stepdown-cluster.yml"

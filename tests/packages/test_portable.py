@@ -15,6 +15,7 @@ from secure_cluster import write_properties
 from stock_kafka import IsrWatch, in_parallel
 from test_protect import PASSWORD, ProtectCase, TlsHosts
 
+TIER = "monthly"
 # rpm does not know the packages that dpkg has installed.
 RPM, DEB = "rpm --nodeps -U /srv/{}/*.rpm", "apt-get install -y /srv/{}/*.deb"
 TARBALL = """tar -C /usr --strip-components=1 --no-overwrite-dir --keep-directory-symlink -xf /srv/{}/*.tar.gz

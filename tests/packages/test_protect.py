@@ -14,6 +14,7 @@ from kafka_load import KafkaLoad
 from secure_cluster import write_properties
 from stock_kafka import CLUSTER_ID, IsrWatch, in_parallel
 
+TIER = "monthly"
 PASSWORD = "jks-s3cret"
 KAFKA = " ".join(JAVA) + " kafka.Kafka"
 START = f'#!/bin/sh\nset -f\nexec {KAFKA} "$@"\n'

@@ -17,6 +17,7 @@ import cluster as c
 from host_cluster import run
 from stock_kafka import StockKafkaCase
 
+TIER = "monthly"
 QEMU = "qemu-aarch64-static"
 HELM = Path(os.environ.get("KUBE_BIN_DIR") or c.ROOT / "build/kubernetes").absolute() / "helm"
 

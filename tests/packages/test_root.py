@@ -9,6 +9,7 @@ import debs
 import quickstart
 from host_cluster import run
 
+TIER = "release"
 LOCAL_CLUSTER = """
 stepdown dev up --dir ~/cluster
 eval "$(stepdown dev env --dir ~/cluster)"

@@ -11,6 +11,8 @@ import kafka_peer
 from harness import PATIENT, ClusterCase
 from kafka import KafkaProducer
 
+TIER = "monthly"
+
 
 def documented_keys(main_class, only_dynamic=False):
     """Keys and defaults from the HTML that Kafka's manual is built from."""

@@ -7,6 +7,8 @@ import cluster as c
 import kafka_peer
 import test_kafka_peer
 
+TIER = "monthly"
+
 
 class Decommission(test_kafka_peer.PeerCase):
     kinds = {1: kafka_peer.KafkaBroker, 2: kafka_peer.KafkaBroker, 3: c.Broker}

@@ -8,6 +8,8 @@ import kafka_peer
 import txn_link
 from harness import PATIENT, ClusterCase
 
+TIER = "monthly"
+
 
 class KafkaDirectory(ClusterCase):
     brokers = 1

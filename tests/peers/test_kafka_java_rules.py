@@ -9,6 +9,7 @@ from pathlib import Path
 import java_cases as j
 from stock_kafka import jars
 
+TIER = "monthly"
 SEED = int(os.environ.get("STEPDOWN_SEED", "1"))
 CHARACTERS = [*"aaaaaabbbbAK1-., &]é", "É", "\u212a", "\r", "\v", "\x85", "😀"]
 MEMBERS = [*"aabA1-.^&é ", "a-k", "A-z", ",-1", *(f"\\{letter}" for letter in "wWdDsShvV"), r"\p{Alpha}", r"\P{Alpha}",

@@ -10,6 +10,8 @@ from harness import PATIENT
 from kafka_peer import KafkaBroker
 from oauth_cluster import OAUTH, RULES, BearerSession, sample_tokens, start_provider
 
+TIER = "monthly"
+
 
 class Oracle(unittest.TestCase):
     def test_kafka_accepts_the_same_tokens_for_as_long(self):

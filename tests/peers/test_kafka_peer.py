@@ -18,6 +18,7 @@ import kafka_wire as k
 from group_link import OFFSETS_TOPIC, GroupLink, serving_coordinator
 from harness import connect, read_frame
 from kafka_load import KafkaLoad
+from tiers import tier
 from zk_client import ZooKeeperClient
 
 TOPIC, PARTITIONS = "shared", 6
@@ -231,6 +232,7 @@ class UnderStepdown(PeerCase):
             self.prefer(1, 2, 3)
             self.assert_nothing_lost(load)
 
+    @tier("release")
     def test_a_live_group_moves_between_both_kinds_of_coordinator(self):
         kafka = self.kafka
         names = [f"gr\u00fcppe-\U0001f600-{i}" for i in range(3)]
@@ -256,6 +258,7 @@ class UnderStepdown(PeerCase):
             self.assertEqual((link.heartbeat(*member), link.committed(TOPIC)), (0, (0, 6)))
         self.delete(OFFSETS_TOPIC, kafka)
 
+    @tier("release")
     def test_apache_kafka_hands_over_at_sigterm_and_comes_back(self):
         """R42: ControlledShutdown v3 of Apache Kafka, carried out by our controller."""
         with self.load() as load:
@@ -325,6 +328,7 @@ class UnderStepdown(PeerCase):
         c.wait_for("Apache Kafka has deleted it", lambda: not self.replicas_of("brief", self.kafka), 20)
         self.create("brief", 3)
 
+    @tier("release")
     def test_z_apache_kafka_becomes_controller_when_ours_ends_and_hands_back(self):
         """One znode layout: each takes over what the other has left, in the middle of the load."""
         with self.load() as load:
@@ -344,6 +348,7 @@ class UnderStepdown(PeerCase):
             self.assert_nothing_lost(load)
 
 
+@tier("release")
 class UnderApacheKafka(PeerCase):
     """Brokers 2 and 3 are ours; Apache Kafka is controller."""
 
@@ -410,6 +415,7 @@ class UnderApacheKafka(PeerCase):
             self.assert_nothing_lost(load)
 
 
+@tier("release")
 class BetweenApacheKafkas(PeerCase):
     """Broker 3 is ours, in a cluster that was Apache Kafka's: its controllers come and go."""
 

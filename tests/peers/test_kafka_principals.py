@@ -18,6 +18,7 @@ from kafka_link import Link
 from kafka_peer import KafkaBroker
 from secure_cluster import jaas
 
+TIER = "monthly"
 SEED = int(os.environ.get("STEPDOWN_SEED", "1"))
 DENIED, ALLOWED = 29, 3  # an authorized client learns that the topic does not exist
 KINDS = [f"2.5.4.{n}" for n in (3, 3, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 17, 42, 97)] + [

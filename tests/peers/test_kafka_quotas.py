@@ -10,6 +10,7 @@ from kafka_schema import call
 from quota_link import is_throttled
 from stock_kafka import metadata
 
+TIER = "monthly"
 USER, CLIENT, RATE = "ANONYMOUS", "a b/é*~", "producer_byte_rate"
 BY_PRECEDENCE = [user + client for user in ([("user", USER)], [("user", None)], [])
                  for client in ([("client-id", CLIENT)], [("client-id", None)], [])][:-1]

@@ -9,6 +9,8 @@ from kafka_peer import KafkaBroker
 from kafka_wire import batch
 from secure_cluster import SecureCluster, jaas
 
+TIER = "monthly"
+
 
 class MixedAndSecure(ClusterCase):
     brokers, sidecars, cluster_class = 1, False, SecureCluster

@@ -8,6 +8,8 @@ import kafka_peer
 from existing_unit import ExistingUnit
 from hosts_case import HostsCase
 
+TIER = "monthly"
+
 
 class KafkaUnit(ExistingUnit, HostsCase):
     command = "/usr/bin/java -Xmx384m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dlog4j.configuration=file:/etc/kafka/log4j.properties -cp /opt/kafka/* kafka.Kafka /etc/kafka/server.properties"

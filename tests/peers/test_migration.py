@@ -24,6 +24,7 @@ from stock_kafka import in_parallel, metadata
 from transactions import Transactions
 from workloads import Commits, Stream
 
+TIER = "release"
 SCRAM = "SCRAM-SHA-512"
 IDS = (1, 2, 3)
 

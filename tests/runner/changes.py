@@ -139,7 +139,7 @@ COVERAGE = {
     "units/*": jobs("systemd", "installed shutdown stop"),
     "units/debian/*": jobs("packages", "root"),
     "units/portable/* units/debian/stepdown.prerm": ["portable"],
-    "units/release/* units/portable/stub manifests/emulate": ["release"],
+    "units/release/* units/portable/stub manifests/emulate": ["release-files"],
     ".github/*": ["workflow"],
     "sidecar/io/* sidecar/kube/api_* sidecar/cli/roll/*kube* broker/http/http_*": jobs("kubernetes", "rejections"),
     "manifests/*": ["kubernetes"],

@@ -5,11 +5,13 @@
   ./check changed   the tests of the files that differ from the upstream branch
   ./check --failed  what failed in the last run
   ./check quick     fast lint, fast unit tests and one cluster
-  ./check --all     also TSan, fuzzing, soaks, random faults, and every Kafka and Kubernetes test
+  ./check --release also TSan, random faults, all upgrades, and the main Kafka, Kubernetes and package tests
+  ./check --all     also the monthly tests: fuzzing, a soak, other systems, and every Kafka and Kubernetes test
   ./check STAGE...  only these stages and the builds they need; STAGE/JOB runs one job
 
 Results of clang-tidy, the models and the simulators are reused while their inputs stay the same, except with --all.
-With CI=true, a skipped test fails unless tests/runner/allowed_skips.txt names it.
+--release keeps every result in that way, so repeat it to resume. It names each job that failed before it passed.
+With --release or CI=true, a skipped test fails unless tests/runner/allowed_skips.txt names it.
 Logs are in build/check/STAGE/, and each starts with the command that repeats it.
 The last line of output is "N passed, N failed". The exit status is 1 if a test failed.
 """
@@ -31,6 +33,7 @@ import jobs
 import result_cache
 import shards
 import stages
+from release_results import ReleaseResults
 from results import Result, allowed_skips
 from stages import Phase
 
@@ -43,9 +46,9 @@ NEED_ALL_PACKAGES = ("build-kubernetes", "build-images", "fetch-clients", "build
 class Run:
     """Runs stages phase by phase and reports their results."""
 
-    def __init__(self, logs, slots, reuse=True, allowed=None):
-        """@allowed: patterns of the only tests that may be skipped; None allows all."""
-        self.logs, self.slots, self.reuse, self.allowed = logs, slots, reuse, allowed
+    def __init__(self, logs, slots, reuse=True, allowed=None, kept=None):
+        """@allowed: patterns of the only tests that may be skipped; None allows all. @kept: ReleaseResults."""
+        self.logs, self.slots, self.reuse, self.allowed, self.kept = logs, slots, reuse, allowed, kept
         self.results = collections.defaultdict(Result)  # by stage name
         self.failures, self.reused = [], []
         self.durations = {}  # by STAGE/JOB
@@ -111,12 +114,13 @@ class Run:
             self.to_repeat.append(stage.name)
         return stage.jobs
 
-    def finish(self, stage, job, result, duration):
-        name = f"{stage.name}/{job.name}"
+    def without_skips(self, stage, result):
         if not stage.may_skip:
-            result = result.without_skips()
-        elif self.allowed is not None:
-            result = result.without_skips(self.allowed)
+            return result.without_skips()
+        return result if self.allowed is None else result.without_skips(self.allowed)
+
+    def finish(self, stage, job, result, duration):
+        name, result = f"{stage.name}/{job.name}", self.without_skips(stage, result)
         self.record(stage, result, self.log(stage, job))
         self.reused += [f"reused: {name}: {what}" for what in result.reused]
         self.durations[name] = duration
@@ -127,7 +131,12 @@ class Run:
 
     def run_phase(self, phase, members):
         def work(job):
-            return jobs.run_or_reuse(job, self.log(pending[job], job), self.reuse)
+            stage = pending[job]
+            # Another job needs the files that a build makes, and not its result.
+            if self.kept and phase is not Phase.BUILD and not job.only:
+                return self.kept.run(f"{stage.name}/{job.name}", job, self.log(stage, job),
+                                     lambda result: self.without_skips(stage, result))
+            return jobs.run_or_reuse(job, self.log(stage, job), self.reuse)
 
         self.say(f"{phase.value}: {', '.join(stage.name for stage in members)}")
         pending = {job: stage for stage in members for job in self.start(stage)}
@@ -151,7 +160,8 @@ class Run:
         self.print_slowest()
         skips = [f"skipped: {name}: {skip}" for name, result in self.results.items() for skip in result.skipped]
         skips += [f"{len(skips)} skipped"] if skips else []
-        print(*self.reused, *skips, *self.failures, sum(self.results.values(), Result()), sep="\n")
+        repeated = self.kept.repeated if self.kept else []
+        print(*self.reused, *skips, *repeated, *self.failures, sum(self.results.values(), Result()), sep="\n")
         return int(bool(self.failures))
 
 
@@ -174,6 +184,7 @@ def shard_number(text):
 def make_parser():
     p = argparse.ArgumentParser(prog="./check", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     p.add_argument("names", nargs="*", metavar="STAGE", help="a stage from --list, STAGE/JOB, quick, ci or changed")
+    p.add_argument("--release", action="store_true", help="run what a release must pass, in at most 150 minutes")
     p.add_argument("--all", action="store_true", help="run everything, with random seeds; --dry-run shows how long")
     p.add_argument("--shard", type=shard_number, metavar="I/N", help="run only the I-th of N parts")
     p.add_argument("--failed", action="store_true", help="repeat what failed in the last run")
@@ -194,9 +205,11 @@ def choose(args):
         raise ValueError("--jobs must be at least 1")
     if args.since and "changed" not in args.names:
         raise ValueError("--since applies only to ./check changed")
-    if args.failed and (args.names or args.all or args.shard or args.extend):
-        raise ValueError("--failed repeats the last run's selection; omit the stages, --all, --shard and --extend")
-    names = [*args.names, "all"] if args.all else args.names or ["default"]
+    if args.failed and (args.names or args.all or args.release or args.shard or args.extend):
+        raise ValueError("--failed repeats the last run's selection; omit the stages and the options that select")
+    if args.release and (args.all or args.extend):
+        raise ValueError("--release keeps its own results; omit --all and --extend")
+    names = [*args.names, "all"] if args.all else args.names or ["release" if args.release else "default"]
     names, everything = last_run(LOGS) if args.failed else (names, "all" in names)
     table = stages.table(random_seeds=everything)
     if "changed" in names:
@@ -210,7 +223,7 @@ def choose(args):
 def list_stages(table):
     for stage in table:
         modes = [mode for mode in stages.MODES if stage.name in [s.name for s in stages.select(table, [mode])]]
-        print(f"{stage.name:<17} {','.join(modes):<21} {stage.title}")
+        print(f"{stage.name:<17} {','.join(modes):<29} {stage.title}")
 
 
 def list_jobs(selected):
@@ -255,7 +268,9 @@ def main():
         return 1
     request_sudo(selected)
     result_cache.prune()
-    run = Run(LOGS, args.jobs, not everything, allowed_skips() if os.environ.get("CI") == "true" else None)
+    is_strict = args.release or os.environ.get("CI") == "true"
+    run = Run(LOGS, args.jobs, not everything, allowed_skips() if is_strict else None,
+              ReleaseResults(jobs.ROOT) if args.release else None)
     status = run.run(run.extend_last_run(selected) if args.extend else selected)
     if args.record:
         existing = {f"{stage.name}/{job.name}" for stage in stages.table() for job in stage.jobs}
@@ -267,5 +282,5 @@ if __name__ == "__main__":
     try:
         sys.exit(main())
     except KeyboardInterrupt:
-        print("check: interrupted", file=sys.stderr)
+        print(jobs.INTERRUPTED, file=sys.stderr)
         sys.exit(130)

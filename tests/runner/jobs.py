@@ -20,6 +20,7 @@ from durations import UNKNOWN, Duration
 ROOT = Path(__file__).resolve().parents[2]
 PYTHON = "/usr/bin/python3"
 BACKGROUND_JOBS = 2
+INTERRUPTED = "check: interrupted"
 
 
 @dataclass(frozen=True)
@@ -44,6 +45,8 @@ class Job:
     inputs: Callable[[], list] | None = None  # all that the result depends on; None: it is never reused
     parts: Parts | None = None
     only: list[str] = field(default_factory=list)  # names of parts; empty: all
+    tier: str = "commit"
+    reads_all: bool = True  # it may depend on any file of the tree; see release_results.py
 
 
 def make_scratch(in_memory):
@@ -84,7 +87,10 @@ def run(job, log_path):
         duration = Duration(time.monotonic() - began, cpu_s)
         result = job.count(status, report.read_text(errors="replace") if report.exists() else "")
         print(f"check: {result} in {duration.wall_s:.0f} s, with {cpu_s:.0f} s of CPU", file=log)
-        if result.failed and status != 128 + signal.SIGINT and os.listdir(scratch):
+        was_interrupted = status in (128 + signal.SIGINT, -signal.SIGINT)
+        if was_interrupted:
+            print(INTERRUPTED, file=log)
+        if result.failed and not was_interrupted and os.listdir(scratch):
             print(f"check: kept {scratch}", file=log)
         else:
             subprocess.run(["rm", "-rf", "--one-file-system", scratch], stderr=log, check=False)

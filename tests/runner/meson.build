@@ -1,5 +1,5 @@
 foreach name, file : {'runner': 'test_runner.py', 'reuse': 'test_reuse.py', 'selection': 'test_selection.py',
-                      'setup': 'test_setup.py'}
+                      'setup': 'test_setup.py', 'release-results': 'test_release_results.py'}
     test('runner/' + name, system_python, args: [files(file), '--buffer'], timeout: 120,
         suite: name == 'reuse' ? ['lint', 'slow'] : 'unit', # it runs clang-tidy and Spin
         env: {'STEPDOWN_BUILD': meson.project_build_root(), 'PYTHONPATH': meson.project_source_root() / 'tests/support'})

@@ -12,6 +12,8 @@ import sys
 import unittest
 from pathlib import Path
 
+ROOT = Path(__file__).resolve().parents[2]
+
 
 class CountingResult(unittest.TextTestResult):
     passed = 0
@@ -35,20 +37,38 @@ def named(tests, names):
     return found
 
 
+def note_opened_files():
+    """Returns a set that collects the paths which this process opens from now on."""
+    def note(event, arguments):
+        if event == "open" and isinstance(arguments[0], (str, Path)):
+            opened.add(os.path.abspath(arguments[0]))
+
+    opened = set()
+    sys.addaudithook(note)
+    return opened
+
+
 def main(args):
     path = args.file.resolve()
-    sys.path[:1] = [str(path.parent), str(Path(__file__).resolve().parents[1] / "contracts")]
+    sys.path[:1] = [str(path.parent), str(ROOT / "tests/contracts")]
+    sys.path.append(str(ROOT / "tests/support"))
+    tiers, opened = importlib.import_module("tiers"), note_opened_files()
     if os.environ.get("STEPDOWN_FIXED_RANDOM"):
         random.seed(path.stem)
     tests = list(flatten(unittest.defaultTestLoader.loadTestsFromModule(importlib.import_module(path.stem))))
     chosen, left_out = named(tests, args.names) or tests, named(tests, args.without)
+    left_out += [test for test in tests if args.tier and tiers.tier_of(path, test.id().partition(".")[2]) != args.tier]
     repeated = named(tests, args.only) or tests
     suite = unittest.TestSuite(test for test in tests if test in chosen and test in repeated and test not in left_out)
     result = unittest.TextTestRunner(verbosity=2, resultclass=CountingResult).run(suite)
     failed = [test for test, _ in result.failures + result.errors] + result.unexpectedSuccesses
     summary = {"passed": result.passed + len(result.expectedFailures), "failed": [test.id() for test in failed],
                "skipped": [f"{test.id()} ({reason})" for test, reason in result.skipped]}
-    print("\nunittest result:", json.dumps(summary), flush=True)
+    # An import may have read the compiled file alone.
+    files = {*opened, *(getattr(module, "__file__", None) or "" for module in list(sys.modules.values()))}
+    read = sorted(file.removeprefix(f"{ROOT}/") for file in files if file.startswith(f"{ROOT}/"))
+    print("\nunittest read:", json.dumps(read))
+    print("unittest result:", json.dumps(summary), flush=True)
     return int(bool(failed))
 
 
@@ -57,5 +77,6 @@ if __name__ == "__main__":
     parser.add_argument("file", type=Path)
     parser.add_argument("names", nargs="*", metavar="NAME", help="Class or Class.method (default: all)")
     parser.add_argument("--without", action="append", default=[], metavar="NAME", help="leave these tests out")
+    parser.add_argument("--tier", help="run only the tests of this tier")
     parser.add_argument("--only", action="append", default=[], metavar="NAME", help="narrow the selection further")
     sys.exit(main(parser.parse_args()))

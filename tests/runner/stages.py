@@ -12,7 +12,9 @@ import durations
 import inputs
 import result_cache
 import results
+import tiers
 from jobs import PYTHON, ROOT, Job, Parts
+from tiers import TIERS
 
 
 class Phase(enum.Enum):
@@ -26,8 +28,8 @@ class Phase(enum.Enum):
     LONG = "long end-to-end tests"
 
 
-MODES = ("quick", "default", "ci", "all")
-DEFAULT, CI, ALL_ONLY, QUICK_ONLY = ("default", "ci", "all"), ("ci", "all"), ("all",), ("quick",)
+MODES = ("quick", "default", "ci", "release", "all")
+DEFAULT, CI, RELEASE, MONTHLY, QUICK_ONLY = MODES[1:], MODES[2:], MODES[3:], MODES[4:], MODES[:1]
 
 
 @dataclass
@@ -42,6 +44,9 @@ class Stage:
 
 
 SETUP = "tests/support/setup"
+RUN_UNITTEST = "tests/runner/run_unittest.py"
+# Their tests run programs that read the prose, such as the builds of the site and of the packages.
+READING_FOLDERS = ("docs", "model", "packages")
 SANITIZERS = {
     "ASAN_OPTIONS": "detect_leaks=1:abort_on_error=1",
     "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1",
@@ -70,63 +75,6 @@ REAL_KUBERNETES = (
     "test_real_dev_image",
 )
 
-# Tests that only --all runs, in the stage end-to-end-rest, because CI has no time for them. Each area keeps
-# tests in CI. An empty list stands for the whole file.
-DEFERRED = {
-    "cluster/test_controller_faults": [],
-    "cluster/test_decommission": ["Interrupted", "OfflineBrokers"],
-    "cluster/test_fleet": [],
-    "cluster/test_kills": [],
-    "cluster/test_maintenance": [],
-    "cluster/test_oauth": ["Provider", "OtherSettings"],
-    "cluster/test_on_call": ["OfflineBroker"],
-    "cluster/test_outage": ["Restore"],
-    "cluster/test_roll": ["Roll.test_killed_at_any_moment_it_goes_on_where_it_was_and_never_are_two_down"],
-    "cluster/test_roll_probe": [],
-    "cluster/test_sessions": ["History", "GivesUp"],
-    "cluster/test_zookeeper_cost": [],
-    "cluster/test_zookeeper_tls": [],
-    "faults/test_cross": ["Runs.test_every_pair", "Runs.test_twenty_healthy_rolls_are_protected"],
-    "faults/test_faults": [
-        "FixedSchedules.test_the_other_schedules",
-        "FixedSchedules.test_the_other_storage_schedules",
-        "FixedSchedules.test_erased_settings_and_missed_deletions",
-        "FixedSchedules.test_the_other_restores",
-        "FixedSchedules.test_demotions_and_concurrent_stops_keep_every_partition_writable",
-        "FixedSchedules.test_planned_operations_lose_no_record_written_with_acks_1",
-        "FixedSchedules.test_one_sick_broker_costs_no_record_and_the_cluster_heals",
-    ],
-    "peers/test_kafka_peer": [
-        "BetweenApacheKafkas",
-        "UnderApacheKafka",
-        "UnderStepdown.test_a_live_group_moves_between_both_kinds_of_coordinator",
-        "UnderStepdown.test_apache_kafka_hands_over_at_sigterm_and_comes_back",
-        "UnderStepdown.test_z_apache_kafka_becomes_controller_when_ours_ends_and_hands_back",
-    ],
-    "soak/test_soak": [],
-    "systemd/test_crash": ["OutOfMemory"],
-    "systemd/test_demo": [],
-    "systemd/test_faults": ["Client", "Broker.test_a_broker_that_hangs_is_restarted_by_its_watchdog"],
-    "systemd/test_installed": ["ShellUnit"],
-    "systemd/test_restart_all": [
-        "RestartAll.test_concurrent_reboots_with_delay_locks_drain_one_at_a_time",
-        "RestartAll.test_concurrent_reboots_drain_one_at_a_time",
-        "RestartAll.test_concurrent_restarts_without_execstop_are_no_cluster_shutdown",
-    ],
-    "systemd/test_restore": [],
-    "systemd/test_roll": ["Roll.test_three_hosts_are_upgraded_under_load_by_a_roll_that_is_killed_on_the_way"],
-    "systemd/test_stop": ["NobodyElse.test_a_drain_of_thirty_seconds_outlives_timeout_stop_sec_of_five"],
-    "systemd/test_waiting": ["Operator", "Reboot", "SickBroker", "WaysOutOfAnOutage", "WholeCluster"],
-    "upgrade/test_backups": [],
-    "upgrade/test_fleet": [],
-    # CI builds only the first and the latest release.
-    "upgrade/test_mixed_transfer": ["MixedReleases", "FifthRelease", "SixthRelease"],
-    "upgrade/test_turns": ["NewController", "ReleasedController", "NewControllerWithFifthRelease",
-                           "NewControllerWithSixthRelease", "ControllerOfFifthRelease", "ControllerOfSixthRelease"],
-    "upgrade/test_upgrade": ["OffsetsWithTopicIds", *(f"RollingUpgradeFrom{nth}Release"
-                                                      for nth in ("Second", "Third", "Fourth", "Fifth", "Sixth",
-                                                                  "Seventh"))],
-}
 # Files, or else directories, that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "hostile/test_floods": 2, "soak/test_soak": 2, "peers": 2, "kafka": 2,
          "kafka/test_streams": 3, "clients": 2, "clients/test_debian": 1, "clients/test_published": 1,
@@ -163,8 +111,9 @@ def python(folder, only=None, without=(), directory="build", env=None, in_memory
     names = only or sorted(path.stem for path in (ROOT / "tests" / folder).glob("test_*.py"))
     env = {"STEPDOWN_BUILD": str(ROOT / directory), "PYTHONPATH": str(ROOT / "tests/support"), **(env or {})}
     classes = Parts(lambda names: [f"--only={name}" for name in names], results.failed_classes)
-    return [Job(name, [PYTHON, "tests/runner/run_unittest.py", f"tests/{folder}/{name}.py"], env, results.from_unittest,
-                in_memory=in_memory, slots=SLOTS.get(f"{folder}/{name}", SLOTS.get(folder, 1)), parts=classes)
+    return [Job(name, [PYTHON, RUN_UNITTEST, f"tests/{folder}/{name}.py"], env, results.from_unittest,
+                in_memory=in_memory, slots=SLOTS.get(f"{folder}/{name}", SLOTS.get(folder, 1)), parts=classes,
+                reads_all=folder in READING_FOLDERS)
             for name in names if name not in without]
 
 
@@ -191,16 +140,6 @@ def model_jobs():
     models, others = one_job_per_class(*python("model", ["test_model"], in_memory=False), ["Model"])
     return [in_background(replace(models, inputs=partial(inputs.models, ROOT))), others,
             *python("model", without=["test_model"], in_memory=False)]
-
-
-def kafka_fault_jobs(count=5, runs=10):
-    def job(i):
-        env = {"STEPDOWN_KAFKA_RUNS": str(runs)}
-        if first := os.environ.get("STEPDOWN_SEED"):
-            env["STEPDOWN_SEED"] = str(int(first) + i * runs)
-        return replace(*python("kafka", ["test_faults"], env=env), name=f"test_faults-{i + 1}")
-
-    return [job(i) for i in range(count)]
 
 
 def kafka_waiting_jobs():
@@ -255,6 +194,8 @@ def program_stages():
     compute, unit, asan, tsan = Phase.COMPUTE, Phase.UNIT, ("build-asan",), ("build-tsan",)
     lint_needs = ("build-gcc", "fetch-promtool")
     tidy = Job("files", [PYTHON, "tests/lint/tidy.py", "build"])
+    search = Job("controller", ["build/tests/sim/controller/test_sim_controller"],
+                 {"STEPDOWN_SIM_SEED": "2001", "STEPDOWN_SIM_RUNS": "50000"}, reads_all=False)
     coverage = Job("unit", ["tests/runner/coverage"], slots=2,
                    parts=Parts(partial(meson_tests, "build-coverage"), lambda _: []))
     fuzz = Job("fuzz", [PYTHON, "tests/support/fuzzing.py"], count=results.from_fuzzers, slots=0, timeout_s=3600)
@@ -273,14 +214,14 @@ def program_stages():
         Stage("model", "the Spin models", Phase.ALONE, CI, model_jobs(), ()),
         Stage("sim", "the seeded simulator", compute, CI, meson("build", "sim")),
         Stage("sim-asan", "the simulator under ASan", compute, CI, meson("build-asan", "sim"), asan),
-        Stage("sim-tsan", "the simulator under TSan", compute, ALL_ONLY, meson("build-tsan", "sim"), tsan),
+        Stage("sim-long", "50,000 further schedules for the controller", Phase.LONG, RELEASE, [in_background(search)]),
         Stage("unit", "unit tests and fuzz corpora", unit, DEFAULT, meson("build", "unit"), ("build-plain",)),
         Stage("unit-quick", "unit tests except the slow ones", unit, QUICK_ONLY, meson("build", "unit", "slow")),
         Stage("unit-asan", "unit tests and fuzz corpora under ASan", unit, CI, meson("build-asan", "unit"), asan),
-        Stage("unit-tsan", "unit tests under TSan", Phase.ALONE, ALL_ONLY, meson("build-tsan", "unit"), tsan),
+        Stage("unit-tsan", "unit tests under TSan", Phase.ALONE, MONTHLY, meson("build-tsan", "unit"), tsan),
         Stage("coverage", "the lines that the unit tests execute", unit, (), [coverage], ("build-coverage",)),
-        Stage("fuzz", "exploratory fuzzing", Phase.LONG, ALL_ONLY, [fuzz], ("build-fuzz",)),
-        Stage("build-types", "every meson build type", Phase.LONG, ALL_ONLY, types, ()),
+        Stage("fuzz", "exploratory fuzzing", Phase.LONG, MONTHLY, [fuzz], ("build-fuzz",)),
+        Stage("build-types", "every meson build type", Phase.LONG, MONTHLY, types, ()),
     ]
 
 
@@ -315,7 +256,7 @@ def end_to_end_stages(seed):
         stage("clients-debian", "consumer groups with Debian's clients",
               python("clients", ["test_debian", "test_published"])),
         stage("docs", "the links and commands in the docs", python("docs")),
-        stage("demos", "the variants of ./demo", python("demo"), "fetch-kafka-4", modes=ALL_ONLY),
+        stage("demos", "the variants of ./demo", python("demo"), "fetch-kafka-4", modes=MONTHLY),
     ]
 
 
@@ -329,20 +270,32 @@ def first_drains():
     ], ("build-plain",))
 
 
-def defer(stages):
-    """Moves the DEFERRED tests of @stages to a stage of their own."""
-    rest = Stage("end-to-end-rest", "the end-to-end tests that CI has no time for", Phase.END_TO_END, ALL_ONLY, [],
+def by_tier(job, least):
+    """One job for each tier among the tests of @job. None comes before the tier @least."""
+    if RUN_UNITTEST not in job.command:
+        return [replace(job, tier=max(job.tier, least, key=TIERS.index))]
+    file, *arguments = job.command[job.command.index(RUN_UNITTEST) + 1:]
+    chosen = [word for word in arguments if not word.startswith("--")]
+    names = chosen + [name for name in tiers.declared(ROOT / file) if f"--without={name}" not in arguments
+                      and (not chosen or name.partition(".")[0] in chosen)]
+    found = sorted({tiers.tier_of(ROOT / file, name) for name in names}, key=TIERS.index)
+    return [with_arguments(job, [f"--tier={tier}"] if len(found) > 1 else [],
+                           tier=max(job.tier, tier, least, key=TIERS.index),
+                           name=job.name if tier == found[0] or tier == "release" else f"{job.name}-{tier}")
+            for tier in found]
+
+
+def assign_tiers(stages):
+    """Moves the tests that are not for every commit from the stages of CI to a stage of their own."""
+    rest = Stage("end-to-end-rest", "the end-to-end tests that CI has no time for", Phase.END_TO_END, RELEASE, [],
                  ("build-releases",))
     for stage in stages:
-        kept = []
-        for job in stage.jobs:
-            names = DEFERRED.get(job.command[2].removeprefix("tests/").removesuffix(".py"))
-            if names != []:
-                kept.append(without_tests(job, names or []))
-            if names is not None:
-                rest.jobs.append(with_arguments(job, names, name=f"{stage.name}-{job.name}"))
-                rest.needs = tuple(sorted({*rest.needs, *stage.needs}))
-        stage.jobs = kept
+        least = "monthly" if stage.modes == MONTHLY else "release" if stage.modes == RELEASE else "commit"
+        stage.jobs = [part for job in stage.jobs for part in by_tier(job, least)]
+        if least == "commit" and (later := [job for job in stage.jobs if job.tier != "commit"]):
+            stage.jobs = [job for job in stage.jobs if job not in later]
+            rest.jobs += [replace(job, name=f"{stage.name}-{job.name}") for job in later]
+            rest.needs = tuple(sorted({*rest.needs, *stage.needs}))
     return [*stages, rest]
 
 
@@ -367,9 +320,9 @@ def kubernetes_stages():
               ("build-gcc", "fetch-kubernetes", "fetch-kafka-4")),
         Stage("kubernetes-upgrade", "an upgrade of the broker's chart, and the deletion of all pods", Phase.END_TO_END,
               CI, [replace(upgrade, slots=2)], ("build-gcc", "fetch-kubernetes")),
-        Stage("kubernetes-compare", "drains with and without the gate", Phase.ALONE, ALL_ONLY, [sample],
+        Stage("kubernetes-compare", "drains with and without the gate", Phase.ALONE, MONTHLY, [sample],
               ("build-gcc", "fetch-kubernetes")),
-        Stage("kubernetes-real", "every other test with real Kubernetes", Phase.ALONE, ALL_ONLY,
+        Stage("kubernetes-real", "every other test with real Kubernetes", Phase.ALONE, RELEASE,
               [replace(job, timeout_s=3600) for job in (*real.values(), other_drains, *gates, *tables, *releases)],
               ("build-gcc", "build-images", "build-kubernetes", "fetch-schemas", "fetch-kafka-4", "build-releases"),
               may_skip=False),
@@ -377,19 +330,20 @@ def kubernetes_stages():
 
 
 def long_stages():
-    def stage(name, title, jobs, *needs, may_skip=True, phase=Phase.LONG):
-        return Stage(name, title, phase, ALL_ONLY, jobs, ("build-gcc", *needs), may_skip)
+    def stage(name, title, jobs, *needs, may_skip=True, phase=Phase.LONG, modes=RELEASE):
+        return Stage(name, title, phase, modes, jobs, ("build-gcc", *needs), may_skip)
 
     def slow(jobs):
         return [replace(job, timeout_s=3600) for job in jobs]
 
-    def soak(directory, env):
-        env = {"STEPDOWN_SOAK_MINUTES": "10", **env}
-        jobs = python("soak", ["test_soak"], directory=directory, env=env, in_memory=False)
-        return [replace(job, slots=1) for job in jobs]  # so that one runs beside the heavy jobs
+    def random_faults(name, title, *options, modes=RELEASE, **settings):
+        return stage(name, title, [Job("run", [*faults, *options], reads_all=False, **settings)], phase=Phase.ALONE,
+                     modes=modes)
 
     sanitized = {**SANITIZED_CLUSTER, **PLAIN_LOADGEN}
     faults = ["tests/faults/run", "--build=build", "--schedules=25", "--jobs=4"]
+    # With one slot, it runs beside the heavy jobs.
+    soak = replace(*python("soak", ["test_soak"], env={"STEPDOWN_SOAK_MINUTES": "10"}, in_memory=False), slots=1)
     on_xfs = [*python("cluster", ["test_damage", "test_disks", "test_page_cache", "test_recovery"], in_memory=False),
               Job("faults", [*faults, "--schedules=8"]), Job("faults-storage", [*faults, "--schedules=8", "--storage"])]
     on_xfs = [replace(job, command=["tests/support/file_system.py", "xfs", *job.command]) for job in on_xfs]
@@ -406,7 +360,8 @@ def long_stages():
         stage("kafka-all", "every other test with Apache Kafka, Streams, Connect and MirrorMaker 2",
               slow(python("kafka", without=[*KAFKA_IN_CI, *COMPARISONS, *OTHER_SYSTEMS, "test_faults",
                                             "test_waiting"])
-                   + kafka_fault_jobs() + kafka_waiting_jobs() + tables),
+                   + python("kafka", ["test_faults"], env={"STEPDOWN_KAFKA_RUNS": "10"})
+                   + kafka_waiting_jobs() + tables),
               "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", "build-releases", may_skip=False),
         stage("clients", "eight clients and Kafka's tools",
               slow(python("clients", without=["test_debian", "test_published", "test_suites"])),
@@ -423,13 +378,13 @@ def long_stages():
         stage("packages-13", "a build of the Debian packages on Debian 13",
               python("packages", ["test_debian_13"], in_memory=False), "fetch-debian", may_skip=False,
               phase=Phase.ALONE),
-        Stage("newcomer", "./demo and ./check on bare Debian 12 and 13", Phase.ALONE, ALL_ONLY,
+        Stage("newcomer", "./demo and ./check on bare Debian 12 and 13", Phase.ALONE, MONTHLY,
               slow(one_job_per_class(*python("packages", ["test_newcomer"], in_memory=False),
                                      ["Debian13", "RootOnDebian13"])), (), may_skip=False),
         stage("packages-arm64", "a cross build for arm64, with its unit tests and a drain under emulation",
               slow(python("packages", ["test_arm64"], in_memory=False)), "fetch-debian", "fetch-kafka-4",
               may_skip=False, phase=Phase.ALONE),
-        stage("release", "a release for both architectures, with its arm64 programs under emulation",
+        stage("release-files", "a release for both architectures, with its arm64 programs under emulation",
               slow(python("packages", ["test_release"], in_memory=False)), "build-kubernetes", "fetch-kafka-4",
               phase=Phase.ALONE),
         stage("ansible", "the Ansible role on three Apache Kafka hosts", slow(python("kafka", ["test_ansible"])),
@@ -437,25 +392,22 @@ def long_stages():
         stage("portable", "the portable packages beside Apache Kafka on Debian 11, 12 and 13",
               python("packages", ["test_portable"], in_memory=False) + python("kafka", ["test_portable_logins"]),
               "build-portable", "fetch-debian", "fetch-kafka-4", may_skip=False, phase=Phase.ALONE),
-        stage("faults-long", "100 random fault schedules",
-              [Job(f"run-{i + 1}", faults, in_memory=True) for i in range(4)], phase=Phase.ALONE),
-        stage("faults-sick", "50 random schedules with a sick broker",
-              [Job(f"run-{i + 1}", [*faults, "--sick"], in_memory=True) for i in range(2)], phase=Phase.ALONE),
-        stage("faults-storage", "100 random schedules that compare the content of all replicas",
-              [Job(f"run-{i + 1}", [*faults, "--storage"], in_memory=True) for i in range(4)], phase=Phase.ALONE),
-        stage("faults-pauses", "100 random schedules that pause one part during planned operations",
-              [Job(f"run-{i + 1}", [*faults, "--pauses", "--steps=2"]) for i in range(4)], phase=Phase.ALONE),
-        stage("xfs", "the tests of storage and of lost tails on XFS", on_xfs, may_skip=False, phase=Phase.ALONE),
-        stage("soak", "a ten-minute soak", soak("build", {})),
-        stage("soak-asan", "the soak under ASan", soak("build-asan", sanitized), "build-asan"),
-        stage("soak-tsan", "the soak under TSan", soak("build-tsan", sanitized), "build-tsan"),
+        random_faults("faults-long", "25 random fault schedules", modes=MONTHLY, in_memory=True),
+        random_faults("faults-sick", "25 random schedules with a sick broker", "--sick", in_memory=True),
+        random_faults("faults-storage", "25 random schedules that compare the content of all replicas", "--storage",
+                      in_memory=True),
+        random_faults("faults-pauses", "25 random schedules that pause one part during planned operations",
+                      "--pauses", "--steps=2", modes=MONTHLY),
+        stage("xfs", "the tests of storage and of lost tails on XFS", on_xfs, may_skip=False, phase=Phase.ALONE,
+              modes=MONTHLY),
+        stage("soak", "a ten-minute soak", [soak], modes=MONTHLY),
     ]
 
 
 def table(random_seeds=False):
     fixed = {"STEPDOWN_SEED": os.environ.get("STEPDOWN_SEED", "1"), "STEPDOWN_FIXED_RANDOM": "1"}
-    stages = [*build_stages(), *program_stages(), *defer(end_to_end_stages({} if random_seeds else fixed)),
-              first_drains(), *kubernetes_stages(), *long_stages()]
+    stages = assign_tiers([*build_stages(), *program_stages(), *end_to_end_stages({} if random_seeds else fixed),
+                           first_drains(), *kubernetes_stages(), *long_stages()])
     recorded = durations.load()
     for stage in stages:
         for job in stage.jobs:
@@ -488,7 +440,9 @@ def select(stages, names):
             parts = sorted({name.partition(":")[2] for name in matching})
             if parts:
                 jobs.append(replace(job, only=parts) if all(parts) and job.parts else job)
-        if {stage.name, *stage.modes} & set(names):
+            elif "release" in names and "release" in stage.modes and job.tier != "monthly":
+                jobs.append(job)
+        if {stage.name, *stage.modes} & (set(names) - {"release"}):
             chosen.append(stage)
         elif jobs:
             chosen.append(replace(stage, jobs=jobs))

@@ -178,7 +178,7 @@ class Simulator(Reuse, TreeCase):
 class Rules(TreeCase):
     def test_only_the_models_and_the_simulators_are_reusable_jobs(self):
         reusable = [f"{stage.name}/{job.name}" for stage in stages.table() for job in stage.jobs if job.inputs]
-        self.assertEqual(reusable, ["model/test_model-Model", "sim/sim", "sim-asan/sim", "sim-tsan/sim"])
+        self.assertEqual(reusable, ["model/test_model-Model", "sim/sim", "sim-asan/sim"])
 
     def test_a_skip_is_not_remembered(self):
         job = Job("x", ["sh", "-c", "exit 77"], inputs=list)

@@ -14,6 +14,7 @@ from pathlib import Path
 import jobs
 import results
 import stages
+import tiers
 from check import Run, last_run
 from durations import Duration
 from jobs import PYTHON, ROOT, Job
@@ -49,10 +50,10 @@ class Selection(unittest.TestCase):
     def test_all_runs_every_test_file(self):
         self.assertEqual(self.files_left_out("all"), set(), "add a stage to stages.py or a test to meson.build")
 
-    def test_ci_leaves_out_only_deferred_files_and_those_with_heavy_dependencies(self):
-        deferred = {ROOT / f"tests/{file}.py" for file, names in stages.DEFERRED.items() if not names}
-        left_out = {path.parent.name for path in self.files_left_out("ci") - deferred}
-        self.assertEqual(left_out, {"peers", "kafka", "clients", "applications", "packages", "kubernetes", "demo"})
+    def test_each_mode_runs_the_files_of_its_tier(self):
+        for mode, later in (("ci", {"release", "monthly"}), ("release", {"monthly"})):
+            for path in self.files_left_out(mode):
+                self.assertLessEqual(set(tiers.declared(path).values()), later, path)
         self.assertIn("tests/clients/test_debian.py", arguments("ci"))
         self.assertIn("tests/peers/test_kafka_peer.py", arguments("ci"))
 
@@ -75,13 +76,16 @@ class Selection(unittest.TestCase):
         self.assertEqual(selected("quick"),
                          ["build-gcc", "fetch-promtool", "lint-quick", "unit-quick", "cluster-quick"])
 
-    def test_all_runs_what_ci_leaves_out_of_a_file(self):
-        commands = [job.command[2:] for stage in stages.select(stages.table(), ["all"]) for job in stage.jobs]
-        for file, names in stages.DEFERRED.items():
-            self.assertIn([f"tests/{file}.py", *names], commands)
-            text = (ROOT / f"tests/{file}.py").read_text()
-            for name in names:
-                self.assertRegex(text, rf"(class|def) {name.rpartition('.')[2]}\(")
+    def test_a_file_with_two_tiers_has_a_job_for_each(self):
+        for mode, expected in (("ci", ["commit"]), ("release", ["commit", "release"]), ("all", ["commit", "release"])):
+            found = [job.command[3:] for stage in stages.select(stages.table(), [mode]) for job in stage.jobs
+                     if "tests/upgrade/test_upgrade.py" in job.command]
+            self.assertEqual(found, [[f"--tier={tier}"] for tier in expected])
+
+    def test_a_release_includes_ci_and_nothing_monthly(self):
+        self.assertLess(arguments("ci"), arguments("release"))
+        self.assertEqual({job.tier for stage in stages.select(stages.table(), ["release"]) for job in stage.jobs},
+                         {"commit", "release"})
 
     def test_every_dependency_is_a_build_stage(self):
         builds = {stage.name for stage in stages.table() if stage.phase is Phase.BUILD}
@@ -193,6 +197,22 @@ class Running(unittest.TestCase):
                          ["test_x.A.test_a", "test_x.AB.test_a", "test_x.AB.test_ab"])
         self.assertEqual(self.run_file(source, "--without=A.test_a", "--without=AB").failed, ["test_x.A.test_ab"])
         self.assertEqual(self.run_file(source, "--without=Renamed"), Result(failed=["exit status 1"]))
+
+    def test_the_nearest_declaration_gives_a_test_its_tier(self):
+        source = """
+            import unittest
+            from tiers import tier
+            TIER = "release"
+            @tier("monthly")
+            class A(unittest.TestCase):
+                def test_a(self): self.fail()
+                @tier("commit")
+                def test_b(self): self.fail()
+            class B(A): pass
+            """
+        self.assertEqual([self.run_file(source, f"--tier={tier}").failed for tier in tiers.TIERS],
+                         [["test_x.A.test_b"], ["test_x.B.test_a", "test_x.B.test_b"], ["test_x.A.test_a"]])
+        self.assertEqual(self.run_file(source.replace("monthly", "weekly"), "--tier=commit").failed, ["exit status 1"])
 
     def test_only_what_failed_or_could_not_run_is_repeated(self):
         table = [self.stage("b", "test -f fixed", Phase.BUILD), self.stage("x", "true", needs=("b",)),

@@ -6,6 +6,7 @@ import sys
 import unittest
 from pathlib import Path
 
+TIER = "release"
 MINUTES = os.environ.get("STEPDOWN_SOAK_MINUTES", "0.2")
 
 

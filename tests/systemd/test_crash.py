@@ -8,6 +8,7 @@ import cluster as c
 from harness import Load
 from host_cluster import HostsCluster
 from hosts_case import BROKER, SIDECAR, HostsCase
+from tiers import tier
 
 
 class CrashCase(HostsCase):
@@ -35,6 +36,7 @@ class Killed(CrashCase):
         self.crash("alone", 3, "kill -KILL {pid}", BROKER)
 
 
+@tier("release")
 class OutOfMemory(CrashCase):
     @classmethod
     def setUpClass(cls):

@@ -7,6 +7,7 @@ import unittest
 
 import cluster as c
 
+TIER = "release"
 DEMO = c.ROOT / "tests/demo"
 
 

@@ -4,6 +4,7 @@ import unittest
 
 import cluster as c
 from hosts_case import BROKER, SIDECAR, HostsCase
+from tiers import tier
 
 
 class Sidecar(HostsCase):
@@ -73,6 +74,7 @@ class Sidecar(HostsCase):
         self.assertEqual(self.result(3)["verdict"], "drained")
 
 
+@tier("release")
 class Client(HostsCase):
     """What ExecStop= runs."""
 
@@ -161,6 +163,7 @@ class Broker(HostsCase):
         self.assertEqual(self.view(prefer=2)["offline"], 0)
         self.assertNotIn("status=9/KILL", self.journal(1))
 
+    @tier("release")
     def test_a_broker_that_hangs_is_restarted_by_its_watchdog(self):
         self.assertEqual(self.show(1, "WatchdogUSec"), "30s")
         self.drop_in(1, "[Service]\nWatchdogSec=10\n")

@@ -8,6 +8,7 @@ import cluster as c
 from existing_unit import ExistingUnit, commands
 from hosts_case import BROKER, SIDECAR, HostsCase
 from needrestart import NEEDRESTART
+from tiers import tier
 
 HOOKS = "/usr/libexec/stepdown"
 
@@ -58,6 +59,7 @@ class OwnUnit(ExistingUnit, HostsCase):
         (root / "etc/kafka/broker.yaml").write_text(config.replace("/var/lib/stepdown-broker", "/var/lib/kafka"))
 
 
+@tier("release")
 class ShellUnit(OwnUnit):
     """The redirection keeps the shell as the main process, with the broker as its child."""
 

@@ -4,6 +4,7 @@ import unittest
 
 import cluster as c
 from hosts_case import BROKER, SIDECAR, HostsCase
+from tiers import tier
 
 
 class RestartAll(HostsCase):
@@ -62,6 +63,7 @@ class RestartAll(HostsCase):
             self.join(restart)
         self.assert_all_drained()
 
+    @tier("release")
     def test_concurrent_restarts_without_execstop_are_no_cluster_shutdown(self):
         for i in self.cluster.ids:
             self.drop_in(i, "[Service]\nExecStop=\n")
@@ -74,9 +76,11 @@ class RestartAll(HostsCase):
                 (self.cluster.root(i) / "var/lib/stepdown-broker/data/last-handover.json").read_text(),
             )
 
+    @tier("release")
     def test_concurrent_reboots_drain_one_at_a_time(self):
         self.reboot_all()
 
+    @tier("release")
     def test_concurrent_reboots_with_delay_locks_drain_one_at_a_time(self):
         self.take_delay_locks()
         self.reboot_all()

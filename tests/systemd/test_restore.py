@@ -11,6 +11,7 @@ import cluster as c
 from host_cluster import HOSTS, run
 from hosts_case import BROKER, HostsCase
 
+TIER = "monthly"
 MANUAL = (c.ROOT / "docs/operating/recovery.md").read_text()
 COLLECT, PREVIEW = map(textwrap.dedent, re.findall(r"(?ms)^    ```sh\n(.*?)^    ```", MANUAL))
 

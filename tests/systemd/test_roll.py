@@ -7,6 +7,7 @@ import cluster as c
 from harness import Load
 from host_cluster import HOSTS
 from hosts_case import HostsCase
+from tiers import tier
 
 
 class Roll(HostsCase):
@@ -23,6 +24,7 @@ class Roll(HostsCase):
     def pids(self):
         return [self.show(i, "MainPID") for i in self.cluster.ids]
 
+    @tier("release")
     def test_three_hosts_are_upgraded_under_load_by_a_roll_that_is_killed_on_the_way(self):
         before = self.pids()
         upgrade = "test ! -e /proc/$(systemctl show -P MainPID stepdown-broker)/exe && echo up >> /root/upgraded && sleep 0.5"

@@ -6,6 +6,7 @@ import unittest
 
 import cluster as c
 from hosts_case import BROKER, SIDECAR, HostsCase
+from tiers import tier
 
 
 class Stops(HostsCase):
@@ -136,6 +137,7 @@ class NobodyElse(HostsCase):
         self.assertTrue(all(b["reason"] for b in last["blocked"]), last)
         self.assertNotIn("status=9/KILL", self.journal(1))
 
+    @tier("release")
     def test_a_drain_of_thirty_seconds_outlives_timeout_stop_sec_of_five(self):
         """The status shows how many leaders are left all the while; it ends by itself when a replica is back."""
         self.drop_in(1, "[Service]\nTimeoutStopSec=5\n")

@@ -8,6 +8,7 @@ from functools import partial
 import waiting_cases as cases
 from harness import Load
 from host_cluster import HOSTS, HostsCluster, run
+from tiers import tier
 from waiting_hosts import WaitingHosts
 
 
@@ -47,21 +48,26 @@ class WaysOut(cases.WaysOut, Stepdown):
     pass
 
 
+@tier("release")
 class WaysOutOfAnOutage(cases.WaysOutOfAnOutage, Stepdown):
     pass
 
 
+@tier("release")
 class Operator(cases.Operator, Stepdown):
     pass
 
 
+@tier("release")
 class SickBroker(cases.SickBroker, Stepdown):
     pass
 
 
+@tier("release")
 class WholeCluster(cases.WholeCluster, Stepdown):
     pass
 
 
+@tier("release")
 class Reboot(cases.Reboot, Stepdown):
     pass

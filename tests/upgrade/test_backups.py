@@ -11,6 +11,8 @@ import release
 import test_recover_metadata
 import test_upgrade
 
+TIER = "release"
+
 
 class BackupCase(test_upgrade.UpgradeCase, test_recover_metadata.LossCase):
     commit, config, sidecars = release.FOURTH, test_recover_metadata.LossCase.config, False

@@ -7,6 +7,7 @@ import release
 from harness import PATIENT, DrainCase
 from zk_client import ZooKeeperClient
 
+TIER = "release"
 ONE_RACK = {"broker.rack": "a", "drain.slot.max.unavailable": 2}
 
 

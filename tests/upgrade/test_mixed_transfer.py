@@ -10,8 +10,10 @@ import cluster as c
 import release
 import test_transfer
 from test_transfer import BYSTANDER, LEADER, SUCCESSOR
+from tiers import tier
 
 
+@tier("release")
 class MixedReleases(test_transfer.SuccessorCase):
     commit = release.FOURTH
 
@@ -39,10 +41,12 @@ class MixedReleases(test_transfer.SuccessorCase):
         self.check_drain_after_a_wide_topic_is_created()
 
 
+@tier("release")
 class FifthRelease(MixedReleases):
     commit = release.FIFTH
 
 
+@tier("release")
 class SixthRelease(MixedReleases):
     commit = release.SIXTH
 

@@ -7,8 +7,10 @@ import cluster as c
 import release
 import turns
 from harness import ClusterCase
+from tiers import tier
 
 
+@tier("release")
 class NewController(ClusterCase):
     commit = release.FOURTH
     brokers = 5  # the controller, and two of each version
@@ -54,14 +56,17 @@ class NewController(ClusterCase):
         self.assertTrue(Path(f"/proc/{controller.pid()}/exe").samefile(program))
 
 
+@tier("release")
 class ReleasedController(NewController):
     controller_is_released = True
 
 
+@tier("release")
 class NewControllerWithFifthRelease(NewController):
     commit = release.FIFTH
 
 
+@tier("release")
 class NewControllerWithSixthRelease(NewController):
     commit = release.SIXTH
 
@@ -70,10 +75,12 @@ class NewControllerWithSeventhRelease(NewController):
     commit = release.SEVENTH
 
 
+@tier("release")
 class ControllerOfFifthRelease(ReleasedController):
     commit = release.FIFTH
 
 
+@tier("release")
 class ControllerOfSixthRelease(ReleasedController):
     commit = release.SIXTH
 

@@ -17,6 +17,7 @@ from group_link import OFFSETS_TOPIC, GroupLink, serving_coordinator
 from harness import ClusterCase
 from kafka import KafkaConsumer, TopicPartition
 from loaded_cluster import LoadedCluster
+from tiers import tier
 from transactions import Transactions
 from workloads import Commits, Idle, Stream
 from zk_client import ZooKeeperClient
@@ -98,6 +99,7 @@ class AutoCreatedOffsetsTopic(GroupUpgradeCase):
         self.assert_commits()
 
 
+@tier("release")
 class OffsetsWithTopicIds(GroupUpgradeCase):
     commit, brokers = release.SECOND, 1
 
@@ -243,27 +245,33 @@ class RollingUpgrade(UpgradeCase):
         self.assertEqual(History(self.cluster).wrong, [])
 
 
+@tier("release")
 class RollingUpgradeFromSecondRelease(RollingUpgrade):
     commit = release.SECOND
     workloads = (Stream, Idle, Commits, Transactions)
 
 
+@tier("release")
 class RollingUpgradeFromThirdRelease(RollingUpgradeFromSecondRelease):
     commit = release.THIRD
 
 
+@tier("release")
 class RollingUpgradeFromFourthRelease(RollingUpgradeFromSecondRelease):
     commit = release.FOURTH
 
 
+@tier("release")
 class RollingUpgradeFromFifthRelease(RollingUpgradeFromSecondRelease):
     commit = release.FIFTH
 
 
+@tier("release")
 class RollingUpgradeFromSixthRelease(RollingUpgradeFromSecondRelease):
     commit = release.SIXTH
 
 
+@tier("release")
 class RollingUpgradeFromSeventhRelease(RollingUpgradeFromSecondRelease):
     commit = release.SEVENTH
 
