@@ -6,6 +6,7 @@ import cluster as c
 import kafka_wire as k
 from harness import ClusterCase
 from kafka_link import Link
+from zk_client import ZooKeeperClient
 
 
 class Unregistered(ClusterCase):
@@ -16,7 +17,12 @@ class Unregistered(ClusterCase):
         broker = self.cluster[1]
         with Link(broker) as link:
             cluster_id = link.metadata([])["cluster"]
-        broker.vanish()
+        # The test holds the registration itself, so that it lasts for as long as the test needs it.
+        zk = self.enterContext(ZooKeeperClient(self.cluster.zookeeper, 60))
+        registration = zk.get("/brokers/ids/1")
+        broker.kill(missed=True)
+        c.wait_for("the registration is gone", lambda: not zk.session_of("/brokers/ids/1"))
+        zk.create("/brokers/ids/1", registration, ephemeral=True)
         broker.start(wait=False)
         c.wait_for("the broker waits for its ID", lambda: "broker-id-taken" in broker.log)
         with Link(broker) as link:
