@@ -11,9 +11,9 @@ from pathlib import Path
 
 import cluster as c
 import txn_link
+from clients.kafka_apps import TIMEOUT_S, Appender, ApplicationCase
+from clients.kafka_connect import WORKER, rest
 from downloads import directory_from
-from kafka_apps import TIMEOUT_S, Appender, ApplicationCase
-from kafka_connect import WORKER, rest
 from secure_cluster import write_properties
 
 TIER = "release"

@@ -9,9 +9,9 @@ import subprocess
 from contextlib import ExitStack, contextmanager
 
 import cluster as c
-from ensemble import Server, UnpinnedCluster, recommended_timers
 from host_cluster import CLONE_NEWNET
 from kraft_cluster import KraftNode
+from rigs.ensemble import Server, UnpinnedCluster, recommended_timers
 
 IDS, CLIENT_HOST = (1, 2, 3), 4
 launchers = {CLIENT_HOST: ()}

@@ -10,7 +10,7 @@ from access_table import CLIENT_APIS, assert_table_holds
 from conformance import PYTHON_CONSUMER, Consumer, installed, java
 from downloads import confluent_kafka
 from harness import PATIENT, ClusterCase
-from oauth_cluster import OAUTH, OAuthCluster
+from rigs.oauth_cluster import OAUTH, OAuthCluster
 from secure_cluster import MECHANISMS, SecureCluster, jaas, password, write_properties
 
 sys.path.append(str(c.ROOT / "tests" / "bench"))

@@ -16,11 +16,11 @@ import cluster as c
 import published
 from conformance import installed, java
 from downloads import confluent_kafka
+from fakes.token_server import TokenServer
 from group_link import serving_coordinator
 from harness import PATIENT, ClusterCase
 from host_cluster import CLONE_NEWNET
-from oauth_cluster import OAuthCluster
-from token_server import TokenServer
+from rigs.oauth_cluster import OAuthCluster
 
 TIER = "monthly"
 AUTHORIZER = {"authorizer.class.name": "AclAuthorizer", "allow.everyone.if.no.acl.found": True}

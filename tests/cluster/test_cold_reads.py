@@ -7,8 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import cluster as c
 import kafka_wire as k
-from disk_case import BATCH, MIB, TRUST_S, DiskCase
 from harness import PATIENT
+from rigs.disk_case import BATCH, MIB, TRUST_S, DiskCase
 from secure_cluster import reconfigure
 
 STORAGE_ERROR = 56

@@ -19,8 +19,8 @@ from pathlib import Path
 from unittest import mock
 
 import cluster as c
-from ensemble import UnpinnedCluster, paused
 from harness import PATIENT, ClusterCase, Load
+from rigs.ensemble import UnpinnedCluster, paused
 from zk_client import ZooKeeperClient
 
 

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import cluster as c
 import quickstart
-from dev_case import DevCase
+from rigs.dev_case import DevCase
 
 
 class Lifecycle(DevCase):

@@ -8,7 +8,7 @@ import unittest
 import yaml
 
 import cluster as c
-from dev_case import DevCase
+from rigs.dev_case import DevCase
 
 PAGE = (c.ROOT / "docs/operating/install.md").read_text()
 PROLOGUE = """

@@ -4,10 +4,10 @@ import signal
 import unittest
 
 import cluster as c
-import fleet
-import maintenance as m
 from browser import PageChecks
 from harness import PATIENT, DrainCase
+from rigs import fleet
+from rigs import maintenance as m
 from zk_client import ZooKeeperClient
 
 TIER = "release"

@@ -6,7 +6,7 @@ import unittest
 
 import java_cases as j
 from harness import ClusterCase
-from oauth_cluster import OAuthCluster
+from rigs.oauth_cluster import OAuthCluster
 from secure_cluster import jaas
 
 

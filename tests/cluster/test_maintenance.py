@@ -3,10 +3,10 @@
 import unittest
 
 import cluster as c
-import maintenance as m
 from browser import PageChecks
 from certificates import Authority
 from harness import PATIENT, DrainCase
+from rigs import maintenance as m
 from tcp_proxy import PASS, REFUSE, Proxy
 
 TIER = "release"

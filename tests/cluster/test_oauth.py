@@ -6,10 +6,10 @@ import unittest
 
 import cluster as c
 from access_table import CLIENT_APIS
+from fakes.token_server import SigningKey
 from harness import PATIENT, ClusterCase
-from oauth_cluster import BearerSession, OAuthCluster, sample_tokens
+from rigs.oauth_cluster import BearerSession, OAuthCluster, sample_tokens
 from tiers import tier
-from token_server import SigningKey
 
 
 class OAuthCase(ClusterCase):

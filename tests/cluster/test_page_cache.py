@@ -9,9 +9,9 @@ from unittest import mock
 import cluster as c
 import kafka_wire as k
 import page_cache
-from disk_case import BATCH, MIB, TRUST_S, DiskCase
 from harness import PATIENT, Load
 from kafka_link import Link
+from rigs.disk_case import BATCH, MIB, TRUST_S, DiskCase
 from secure_cluster import reconfigure
 
 

@@ -5,9 +5,9 @@ import unittest
 
 import cluster as c
 import kafka_wire as k
-from ensemble import EnsembleCluster
 from harness import PATIENT, ClusterCase, DrainCase
 from kafka_link import Link
+from rigs.ensemble import EnsembleCluster
 
 MESSAGE_TOO_LARGE = 10
 

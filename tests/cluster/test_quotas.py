@@ -7,8 +7,8 @@ import unittest
 
 import cluster as c
 import kafka_wire as k
+from clients.quota_link import RECORDS, QuotaLink, is_throttled
 from harness import ClusterCase
-from quota_link import RECORDS, QuotaLink, is_throttled
 from secure_cluster import SecureCluster
 from zk_client import ZooKeeperClient
 

@@ -8,8 +8,8 @@ from unittest import mock
 
 import cluster as c
 import kafka_wire as k
-from ensemble import paused
 from kafka_link import Link
+from rigs.ensemble import paused
 from test_transfer import BYSTANDER, LEADER, RECORDS, SUCCESSOR, SuccessorCase
 
 NOT_ENOUGH_REPLICAS = 19

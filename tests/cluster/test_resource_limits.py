@@ -8,10 +8,10 @@ import unittest
 
 import cluster as c
 import kafka_wire as k
+from clients.producer_churn import Churn
 from group_link import serving_coordinator
 from harness import PATIENT, ClusterCase, connect
 from kafka_link import Link
-from producer_churn import Churn
 from txn_link import TRANSACTIONAL, Producer, only_error, topic_list
 
 PRODUCE, LIST_OFFSETS, METADATA, OFFSET_COMMIT, OFFSET_FETCH, API_VERSIONS = 0, 2, 3, 8, 9, 18

@@ -11,8 +11,8 @@ document is also compared with released_members.txt. tests/README.md shows how t
 import subprocess
 
 import cluster as c
-from driver_case import DriverCase
-from ensemble import paused
+from rigs.driver_case import DriverCase
+from rigs.ensemble import paused
 
 
 class DriverContract(DriverCase):

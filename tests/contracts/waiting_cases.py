@@ -6,8 +6,8 @@ import re
 import time
 
 import manual_page
+from rigs.waiting_hosts import BUDGET_S, DEADLINE_S, SIDECAR, TIMEOUT_STOP_S
 from stock_kafka import in_parallel
-from waiting_hosts import BUDGET_S, DEADLINE_S, SIDECAR, TIMEOUT_STOP_S
 
 PAGES = ("operating/restart.md", "operating/stop-runbooks.md", "operating/maintenance.md", "reference/causes.md")
 

@@ -20,11 +20,11 @@ from typing import Any
 import cluster as c
 import network
 import zk_txnlog
-from ensemble import EnsembleCluster, Server, paused, three_servers
 from faults import Faults
 from judge import Span, Stop
 from loaded_cluster import LoadedCluster, require
 from pause_judges import AttributedAcks, Settings
+from rigs.ensemble import EnsembleCluster, Server, paused, three_servers
 from shared_zookeeper import delete_tree
 from workloads import REPLICAS
 from zk_client import ZooKeeperClient

@@ -3,9 +3,9 @@
 import cluster as c
 from controller_history import History
 from faults import Faults, concurrently
-from fleet import rack_of
 from loaded_cluster import require
 from network import ZOOKEEPER, NamespacedCluster, dropping
+from rigs.fleet import rack_of
 from workloads import Idle
 
 RACKS = {

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import cluster as c
 import network
-from ensemble import EnsembleCluster, Server
+from rigs.ensemble import EnsembleCluster, Server
 from zk_client import ZooKeeperClient
 
 MAX_BROKERS = 4

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import cluster as c
 from cross_command import outcome_of
-from ensemble import paused
 from judge import Finding
+from rigs.ensemble import paused
 from stalls import DISTURBS_S, StallWatch, is_suspended
 
 

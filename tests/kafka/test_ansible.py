@@ -11,11 +11,11 @@ import unittest
 from pathlib import Path
 
 import cluster as c
-import portable
 from ansible_hosts import environment
 from host_cluster import run
 from kafka_hosts import UNIT, KafkaHosts
 from kafka_load import KafkaLoad
+from rigs import portable
 from stock_kafka import IsrWatch
 
 TIER = "monthly"

@@ -4,8 +4,8 @@ import unittest
 
 import cluster as c
 import txn_link
-from kafka_apps import Appender, ApplicationCase, complete_lines
-from kafka_connect import WORKER, rest
+from clients.kafka_apps import Appender, ApplicationCase, complete_lines
+from clients.kafka_connect import WORKER, rest
 from secure_cluster import write_properties
 
 TIER = "monthly"

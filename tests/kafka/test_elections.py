@@ -10,7 +10,7 @@ import unittest
 import cluster as c
 import jvm_threads
 import kafka_wire
-from fake_nodes import TOKEN, FakeNodes
+from fakes.fake_nodes import TOKEN, FakeNodes
 from kafka_link import Link
 from kafka_load import KafkaLoad
 from secure_cluster import jaas, write_properties

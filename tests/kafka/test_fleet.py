@@ -4,9 +4,9 @@ import sys
 import unittest
 
 import cluster as c
-import fleet
-import maintenance as m
-from fake_nodes import TOKEN
+from fakes.fake_nodes import TOKEN
+from rigs import fleet
+from rigs import maintenance as m
 from stock_kafka import StockKafka, StockKafkaCase
 
 sys.path.append(str(c.ROOT / "tests/upgrade"))

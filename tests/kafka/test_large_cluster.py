@@ -5,7 +5,7 @@ import time
 import unittest
 
 import cluster as c
-from large_fleet import LargeFleet
+from rigs.large_fleet import LargeFleet
 
 SIZE = (40, 400, 100)  # a download is reused for 14 s, or for 0.9 s by the first waiter
 

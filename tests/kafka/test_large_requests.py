@@ -9,7 +9,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import cluster as c
-from fake_empty_logs import fake_empty_logs
+from fakes.fake_empty_logs import fake_empty_logs
 from kafka_schema import call
 from stock_kafka import CLUSTER_ID, StockKafka, metadata
 

@@ -8,7 +8,7 @@ import time
 import unittest
 
 import cluster as c
-from large_fleet import LargeFleet
+from rigs.large_fleet import LargeFleet
 
 
 class LogEnds(unittest.TestCase):

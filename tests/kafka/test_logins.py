@@ -9,10 +9,10 @@ import time
 
 import cluster as c
 from certificates import Authority
-from kerberos_realm import Realm
+from fakes.token_server import TokenServer
+from rigs.kerberos_realm import Realm
 from secure_cluster import write_properties
 from stock_kafka import StockKafka, StockKafkaCase, result_of
-from token_server import TokenServer
 
 TIER = "monthly"
 OAUTH = "org.apache.kafka.common.security.oauthbearer"

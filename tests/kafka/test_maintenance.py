@@ -3,8 +3,8 @@
 import unittest
 import urllib.request
 
-import maintenance as m
 from browser import PageChecks
+from rigs import maintenance as m
 from stock_kafka import StockKafka, StockKafkaCase
 
 TIER = "monthly"

@@ -4,8 +4,8 @@ import unittest
 
 import cluster as c
 import txn_link
+from clients.kafka_apps import ApplicationCase
 from group_link import GroupLink, serving_coordinator
-from kafka_apps import ApplicationCase
 from kafka_schema import call
 from secure_cluster import write_properties
 

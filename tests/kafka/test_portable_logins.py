@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-import portable
 from host_cluster import run
+from rigs import portable
 from secure_cluster import write_properties
 from stock_kafka import StockKafkaCase
 from test_logins import OAUTH, EnterpriseKafka, kerberos_entry

@@ -6,7 +6,7 @@ import sys
 import unittest
 
 import cluster as c
-from fake_nodes import TOKEN, FakeNodes
+from fakes.fake_nodes import TOKEN, FakeNodes
 from stock_kafka import Node, StockKafkaCase, metadata, result_of
 
 sys.path.append(str(c.ROOT / "tests/upgrade"))

@@ -4,8 +4,8 @@ import collections
 import unittest
 
 import txn_link
+from clients.kafka_apps import ApplicationCase, complete_lines
 from group_link import serving_coordinator
-from kafka_apps import ApplicationCase, complete_lines
 from kafka_schema import call
 
 TIER = "monthly"

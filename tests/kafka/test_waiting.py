@@ -3,8 +3,8 @@
 import waiting_cases as cases
 from kafka_hosts import KafkaHosts
 from kafka_load import KafkaLoad
+from rigs.waiting_hosts import WaitingHosts
 from stock_kafka import in_parallel
-from waiting_hosts import WaitingHosts
 
 TIER = "monthly"
 

@@ -6,11 +6,11 @@ import unittest
 from pathlib import Path
 
 import cluster as c
-import portable
 import roots
 from host_cluster import run
 from kafka_hosts import UNIT
 from kafka_load import KafkaLoad
+from rigs import portable
 from secure_cluster import write_properties
 from stock_kafka import IsrWatch, in_parallel
 from test_protect import PASSWORD, ProtectCase, TlsHosts

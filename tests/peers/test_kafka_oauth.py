@@ -8,7 +8,7 @@ import cluster as c
 from certificates import Authority
 from harness import PATIENT
 from kafka_peer import KafkaBroker
-from oauth_cluster import OAUTH, RULES, BearerSession, sample_tokens, start_provider
+from rigs.oauth_cluster import OAUTH, RULES, BearerSession, sample_tokens, start_provider
 
 TIER = "monthly"
 

@@ -4,10 +4,10 @@ import itertools
 import unittest
 
 import cluster as c
+from clients.quota_link import is_throttled
 from harness import PATIENT, ClusterCase
 from kafka_peer import KafkaBroker
 from kafka_schema import call
-from quota_link import is_throttled
 from stock_kafka import metadata
 
 TIER = "monthly"

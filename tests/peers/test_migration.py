@@ -15,10 +15,10 @@ import kafka_wire as k
 import subjects as s
 import txn_link as t
 from certificates import Authority
+from clients.quota_link import is_throttled
 from harness import PATIENT
 from kafka_link import Link
 from kafka_peer import KafkaBroker, jars
-from quota_link import is_throttled
 from secure_cluster import jaas, password, write_properties
 from stock_kafka import in_parallel, metadata
 from transactions import Transactions

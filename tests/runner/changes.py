@@ -94,7 +94,7 @@ COVERAGE = {
     "sidecar/core/* broker/stop/* tests/scenarios/*": ["sim", *unit("scenarios/*")],
     "sidecar/kube/* sidecar/core/* sidecar/doctor/* sidecar/driver/[!k]* sidecar/cli/drain/*": CONTRACT,
     "sidecar/cli/roll/roll_check* broker/*/stop_check_core* broker/http/status*": CONTRACT,
-    "tests/*/driver_c* tests/support/entry_points.py tests/support/released_members*": CONTRACT,
+    "tests/*/driver_c* tests/support/clients/entry_points.py tests/support/released_members*": CONTRACT,
     "sidecar/driver/[!k]*": unit("sidecar/* cli/drain* fuzz/admin_answer") + cluster("drain_output driver_contract"),
     "sidecar/[!cdk]* sidecar/co* sidecar/drain*":
         unit("sidecar/* cli/drain*") + cluster("driver_contract hurry restart_intent") + jobs("systemd", "together"),
@@ -113,7 +113,7 @@ COVERAGE = {
         ["comparison", *jobs("systemd", "protect shared_host")],
     "tests/applications/*": ["applications"],
     "tests/kafka/comparison/*": ["comparison"],
-    "sidecar/cli/dev/* sidecar/cli/*/local_* tests/support/dev_case.py": cluster("dev dev_container"),
+    "sidecar/cli/dev/* sidecar/cli/*/local_* tests/support/rigs/dev_case.py": cluster("dev dev_container"),
     "docs/operating/install.md manifests/compose/*": cluster("dev_container"),
     "broker/base/config_environment* broker/config/variables* broker/server/own_address*": cluster("environment"),
     "sidecar/cli/recover/* broker/backup/*":

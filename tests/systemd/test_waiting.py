@@ -8,8 +8,8 @@ from functools import partial
 import waiting_cases as cases
 from harness import Load
 from host_cluster import HOSTS, HostsCluster, run
+from rigs.waiting_hosts import WaitingHosts
 from tiers import tier
-from waiting_hosts import WaitingHosts
 
 
 @unittest.skipIf(run(HOSTS, "check", check=False).returncode, "no test hosts can be booted here")

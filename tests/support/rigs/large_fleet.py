@@ -10,8 +10,8 @@ from pathlib import Path
 
 import cluster as c
 from certificates import Authority
-from fake_large_kafka import FakeLargeKafka
-from fake_nodes import TOKEN, FakeNodes
+from fakes.fake_large_kafka import FakeLargeKafka
+from fakes.fake_nodes import TOKEN, FakeNodes
 from processes import allow_many_files
 
 

@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 
 import cluster as c
-from fake_nodes import TOKEN
+from fakes.fake_nodes import TOKEN
 
 # A webhook's response gives its cause only in words. The first match counts.
 CAUSES = {"slot": "holds the drain slot", "slot-topic": "cleanup.policy|compact",

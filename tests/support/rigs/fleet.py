@@ -5,8 +5,8 @@ import subprocess
 import time
 
 import cluster as c
-import maintenance as m
-from fake_nodes import FakeNodes
+from fakes.fake_nodes import FakeNodes
+from rigs import maintenance as m
 from stock_kafka import in_parallel, metadata
 
 

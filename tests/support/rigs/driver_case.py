@@ -12,8 +12,8 @@ import cluster as c
 import released_members
 from browser import PageChecks
 from certificates import Authority
-from entry_points import EntryPoints
-from fake_nodes import FakeNodes
+from clients.entry_points import EntryPoints
+from fakes.fake_nodes import FakeNodes
 
 DRIVERS = {"S": "stepdown", "K": "kafka", "R": "redpanda"}
 # With short.deadline at 0, a deadline of seconds behaves like the default one.

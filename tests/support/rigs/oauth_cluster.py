@@ -7,8 +7,8 @@ import time
 
 import kafka_wire as k
 from access_table import Session
+from fakes.token_server import SigningKey, TokenServer, encode
 from secure_cluster import SecureCluster
-from token_server import SigningKey, TokenServer, encode
 
 OAUTH = "org.apache.kafka.common.security.oauthbearer"
 RULES = {"sasl.oauthbearer.expected.issuer": "test", "sasl.oauthbearer.expected.audience": "queue, kafka"}

@@ -1,0 +1,1 @@
+"""Clients and applications with which the tests drive a cluster."""

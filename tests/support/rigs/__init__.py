@@ -1,0 +1,1 @@
+"""Real servers, clusters and hosts for the tests, and the base classes that start them."""
