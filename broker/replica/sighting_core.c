@@ -2,8 +2,6 @@
 
 #include <assert.h>
 
-#define DOUBTFUL_SPAN_MS (3 * COPYING_PACE_LIMIT_MS)
-
 void sighting_add_pace(const struct sighting *s, struct copying_ends now, struct copying_pace *sum)
 {
         if (s->marked > 0)
@@ -12,13 +10,9 @@ void sighting_add_pace(const struct sighting *s, struct copying_ends now, struct
 
 static void set_mark(struct sighting *s, const struct sighting_poll *poll, struct copying_ends now)
 {
-        /* A pace over one second is often wrong by chance, and each repetition would be as uncertain. */
-        int64_t span_ms = s->was_late ? DOUBTFUL_SPAN_MS : 2 * poll->limit_ms;
-
-        if (s->marked == 0 || poll->now_ms - s->base_ms > span_ms) {
-                s->base = now;
+        if (s->marked == 0 || poll->now_ms - s->base_ms > 2 * poll->limit_ms) {
+                s->base = now.follower;
                 s->base_ms = poll->now_ms;
-                s->was_late = false;
         }
         s->marked = poll->roll_call;
         s->mark = now.leader;
@@ -32,12 +26,11 @@ static bool has_more_time(const struct sighting *s, int64_t age_ms, const struct
         /* Its pace in other partitions proves nothing if it does not even fetch this one. */
         if (s->owes_fetch)
                 return false;
-        /* Such a backlog cannot keep growing, but one large batch between two readings would look like that.
-         */
+        /* Such a backlog cannot keep growing, and the partitions take turns at copying theirs. */
         if (steady_ms == SIGHTING_BOUNDED)
                 return copying_keeps_pace(&(struct copying_pace){.copied = pace->copied}, age_ms);
-        /* Any other can grow too slowly for a pace to show it, and still cost the follower its place in the
-         * ISR. */
+        /* Any other can grow until it costs the follower its place in the ISR. Only the rule for the ISR
+         * shows that: between two readings a second apart, even a constant backlog often seems to grow. */
         return steady_ms >= s->marked_ms - COPYING_PACE_LIMIT_MS && copying_keeps_pace(pace, age_ms);
 }
 
@@ -49,7 +42,6 @@ bool sighting_update(struct sighting *s, const struct sighting_poll *poll, struc
         bool is_late = age_ms > poll->limit_ms && !has_more_time(s, age_ms, pace, steady_ms);
 
         assert(poll->roll_call > 0 && s->marked >= s->passed);
-        s->was_late |= has_mark && is_late;
         /* In an idle partition, the last offset of a follower that is cut off still equals the mark. */
         if (has_mark && !copying_has_reached(s->mark, s->owes_fetch ? COPYING_UNKNOWN : now.follower))
                 return is_late;

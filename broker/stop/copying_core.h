@@ -6,7 +6,7 @@
  *
  * Producers that fill a link leave a constant backlog, so a follower that keeps pace with them has longer to
  * reach the mark, provided that its leader keeps it in the ISR. Apache Kafka does not, so its driver never
- * measures a pace. A follower that has stopped, or falls further behind, has no more time. */
+ * measures a pace. A follower that has stopped, or is too far behind, has no more time. */
 #pragma once
 
 #include "base/util.h"
@@ -38,11 +38,11 @@ struct copying_ends {
 /* What one follower has done between two readings, in records. It is a sum over partitions, because a fetch
  * serves them in turns, so that a single one can wait for seconds on a busy link. Begins as {0}. */
 struct copying_pace {
-        double copied, written, backlog;
+        double copied, backlog;
 };
 
 /* Adds one partition, unless an offset is unknown. */
-void copying_pace_add(struct copying_pace *p, struct copying_ends before, struct copying_ends after);
+void copying_pace_add(struct copying_pace *p, int64_t follower_before, struct copying_ends after);
 /* Whether the follower may still reach a mark that is @age_ms old, although it has missed the usual limit.
  * @p covers at least that time. */
 bool copying_keeps_pace(const struct copying_pace *p, int64_t age_ms);

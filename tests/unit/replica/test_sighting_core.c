@@ -108,9 +108,9 @@ static void any_other_follower_is_behind_after_the_usual_limit(void **state)
 {
         (void)state;
         given_a_fetching_follower_that_lacks(300);
-        assert_true(is_behind(1, 1001, 300, 0));   /* it has stopped */
-        assert_true(is_behind(1, 1001, 600, 200)); /* it falls further behind */
-        assert_true(is_behind(1, 1001, 300, 20));  /* it would need 15 seconds */
+        assert_true(is_behind(1, 1001, 300, 0));    /* it has stopped */
+        assert_true(is_behind(1, 1001, 1300, 200)); /* the producers outrun it by far */
+        assert_true(is_behind(1, 1001, 300, 20));   /* it would need 15 seconds */
 }
 
 static void a_follower_whose_backlog_has_been_creeping_up_gets_no_more_time(void **state)
@@ -123,18 +123,11 @@ static void a_follower_whose_backlog_has_been_creeping_up_gets_no_more_time(void
         assert_true(is_behind(1, 1500, 462, 150));
 }
 
-static void a_late_follower_is_measured_for_longer(void **state)
+static void one_second_of_growth_decides_nothing(void **state)
 {
         (void)state;
         given_a_fetching_follower_that_lacks(300);
-        assert_true(is_behind(1, 1001, 450, 100));
-        assert_false(is_behind(1, 3000, 600, 300));
-        /* The second after this mark is as bad as the first, but the backlog has hardly grown in seven. */
-        steady_ms = 6000;
-        assert_false(is_behind(2, 6000, 900, 600));
-        seen.owes_fetch = false;
-        assert_false(is_behind(2, 7001, 1050, 700));
-        assert_true(is_behind(2, 8000, 1400, 800));
+        assert_false(is_behind(1, 1001, 450, 100));
 }
 
 static void a_backlog_that_the_window_bounds_need_only_be_copied_in_time(void **state)
@@ -151,7 +144,7 @@ static void a_partition_may_await_its_turn_on_a_busy_link_but_not_for_long(void 
 {
         (void)state;
         given_a_fetching_follower_that_lacks(10);
-        other_partitions = (struct copying_pace){.copied = 1000, .written = 1000, .backlog = 500};
+        other_partitions = (struct copying_pace){.copied = 1000, .backlog = 500};
         assert_false(is_behind(1, COPYING_PACE_LIMIT_MS, 10, 0));
         assert_true(is_behind(1, COPYING_PACE_LIMIT_MS + 1, 10, 0));
         seen.owes_fetch = true;
@@ -169,7 +162,7 @@ int main(void)
                 cmocka_unit_test(a_follower_that_keeps_pace_passes_when_it_reaches_the_mark),
                 cmocka_unit_test(any_other_follower_is_behind_after_the_usual_limit),
                 cmocka_unit_test(a_follower_whose_backlog_has_been_creeping_up_gets_no_more_time),
-                cmocka_unit_test(a_late_follower_is_measured_for_longer),
+                cmocka_unit_test(one_second_of_growth_decides_nothing),
                 cmocka_unit_test(a_backlog_that_the_window_bounds_need_only_be_copied_in_time),
                 cmocka_unit_test(a_partition_may_await_its_turn_on_a_busy_link_but_not_for_long),
         };
