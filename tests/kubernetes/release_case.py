@@ -17,7 +17,7 @@ from helm_case import COMMON, MANIFESTS, SMALL, HelmCase, host
 PROGRAMS = {"broker/stepdown-broker": "usr/sbin", "sidecar/stepdown-sidecar": "usr/sbin",
             "broker/cli/stepdown": "usr/bin"}
 TOOLS = [f"/bin/{name}" for name in (
-    "sh", "bash", "sleep", "cat", "tr", "wc", "grep", "tail", "curl", "base64", "getent", "tar")]
+    "sh", "bash", "sleep", "cat", "tr", "wc", "grep", "tail", "curl", "base64", "getent", "tar", "flock", "timeout")]
 BROKERS = "app.kubernetes.io/component=broker"
 ROLL = "app.kubernetes.io/component=roll"
 OWN_ZOOKEEPER = {"zookeeper": {"image": "localhost/zookeeper:test", "resources": SMALL}}
