@@ -141,6 +141,8 @@ class LostHost(PlaybookCase):
         self.play(prefix="faketime -f -355d ")
         self.on(1, "test -s /srv/zookeeper/version-2/currentEpoch")
         self.on(3, "systemctl stop zookeeper")
+        self.assertIn("cp -a /srv/zookeeper/version-2 /srv/other",
+                      self.play(PLAYBOOK_ONLY, fails=True, stepdown_zookeeper_settings={"dataDir": "/srv/other"}))
         self.assertIn("not in the quorum", self.assert_restarts([0, 0], options="--limit b1,b2", fails=True,
                                                                 stepdown_deadline_seconds=5))
         for i in (1, 2):
