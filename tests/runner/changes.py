@@ -50,7 +50,7 @@ COVERAGE = {
         unit("log/* replica/* fuzz/log_*") + cluster("basics cold_reads damage disks logs page_cache recovery"),
     "broker/replica/*damage* broker/replica/*fresh_copy* broker/replica/repair* "
     "broker/replica/verifier* broker/server/clock_check*":
-        ["sim", *cluster("damage")],
+        ["sim", *cluster("damage verifier")],
     "broker/health/*": unit("*health*") + cluster("disks health") + jobs("faults", "broken_links"),
     "broker/*/roll_call* broker/*/drain_evidence* broker/replica/sighting* broker/replica/follower_report*":
         cluster("spares frozen_peer"),
