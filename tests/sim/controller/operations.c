@@ -206,7 +206,7 @@ void operator_demote(int32_t broker, enum demotion_op op, void (*done)(void))
         operator_ask(&(struct request_to_controller){.ask = ask_demote,
                                                      .on_result = repeat_until_accepted,
                                                      .done = done,
-                                                     .demotion = {op, broker}},
+                                                     .demotion = {.op = op, .broker = broker}},
                      0, 0);
 }
 
@@ -269,7 +269,8 @@ void operation_begin(struct operation *o)
                 operator_ask(&(struct request_to_controller){.ask = ask_demote,
                                                              .on_result = on_demote_result,
                                                              .operation = o,
-                                                             .demotion = {DEMOTION_PUT, o->subject->id}},
+                                                             .demotion = {.op = DEMOTION_PUT,
+                                                                          .broker = o->subject->id}},
                              0, 0);
         else if (o->kind == OPERATION_ELECT)
                 operator_ask(&(struct request_to_controller){.ask = ask_elect,
