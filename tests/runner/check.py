@@ -91,7 +91,7 @@ class Run:
         self.failures += [f"failed: {stage.name}: {name}{where}" for name in result.failed]
         if result.failed and log:
             lines = log.read_text(errors="replace").splitlines()
-            tail = [line for line in lines if not re.match(r" *\d+/\d+ .* OK +[\d.]+s", line)][-60:]
+            tail = [line for line in lines if not re.match(r" *\d+/\d+ .* OK +[\d.]+s|unittest read:", line)][-60:]
             self.say("\n    ".join([f"{stage.name} failed{where}:", *tail]))
 
     def repeat_later(self, stage, job, parts=()):

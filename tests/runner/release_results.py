@@ -79,7 +79,8 @@ class ReleaseResults:
             log_path.write_text("check: not run, because it passed with the same inputs\n")
             result, duration = replace(passes[0], reused=["its inputs have not changed since it passed"]), NOT_RUN
         else:
-            result, duration = jobs.run_or_reuse(job, log_path, reuse=True)
+            listing = replace(job, env=job.env | {"STEPDOWN_LIST_READS": "1"})
+            result, duration = jobs.run_or_reuse(listing, log_path, reuse=True)
             result, log = judge_skips(result), log_path.read_text(errors="replace")
             # Neither Ctrl-C nor a tree that was edited meanwhile says anything about these inputs.
             if jobs.INTERRUPTED not in log and fingerprints(self.root) == self.files:

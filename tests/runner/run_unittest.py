@@ -48,11 +48,19 @@ def note_opened_files():
     return opened
 
 
+def print_read_files(opened):
+    """For release_results.py. An import may have opened only the compiled file."""
+    files = {*opened, *(getattr(module, "__file__", None) or "" for module in list(sys.modules.values()))}
+    read = sorted(file.removeprefix(f"{ROOT}/") for file in files if file.startswith(f"{ROOT}/"))
+    print("\nunittest read:", json.dumps(read))
+
+
 def main(args):
     path = args.file.resolve()
     sys.path[:1] = [str(path.parent), str(ROOT / "tests/contracts")]
     sys.path.append(str(ROOT / "tests/support"))
-    tiers, opened = importlib.import_module("tiers"), note_opened_files()
+    tiers = importlib.import_module("tiers")
+    opened = note_opened_files() if os.environ.get("STEPDOWN_LIST_READS") else None
     if os.environ.get("STEPDOWN_FIXED_RANDOM"):
         random.seed(path.stem)
     tests = list(flatten(unittest.defaultTestLoader.loadTestsFromModule(importlib.import_module(path.stem))))
@@ -64,11 +72,9 @@ def main(args):
     failed = [test for test, _ in result.failures + result.errors] + result.unexpectedSuccesses
     summary = {"passed": result.passed + len(result.expectedFailures), "failed": [test.id() for test in failed],
                "skipped": [f"{test.id()} ({reason})" for test, reason in result.skipped]}
-    # An import may have read the compiled file alone.
-    files = {*opened, *(getattr(module, "__file__", None) or "" for module in list(sys.modules.values()))}
-    read = sorted(file.removeprefix(f"{ROOT}/") for file in files if file.startswith(f"{ROOT}/"))
-    print("\nunittest read:", json.dumps(read))
-    print("unittest result:", json.dumps(summary), flush=True)
+    if opened is not None:
+        print_read_files(opened)
+    print("\nunittest result:", json.dumps(summary), flush=True)
     return int(bool(failed))
 
 

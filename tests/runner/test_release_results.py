@@ -15,7 +15,7 @@ from release_results import ReleaseResults
 READS_A_PAGE = """import os, pathlib, unittest
 class A(unittest.TestCase):
     def test(self):
-        self.assertEqual(pathlib.Path("docs/read.md").read_text(), "right")
+        self.assertEqual(pathlib.Path("pages/read.md").read_text(), "right")
         self.assertFalse(os.path.exists("../bad-luck"))
 """
 
@@ -30,7 +30,7 @@ class Kept(unittest.TestCase):
         self.enterContext(mock.patch.object(jobs, "ROOT", self.root))
         subprocess.run(["git", "init", "-q", self.root], check=True)
         self.write("tests/x/test_a.py", READS_A_PAGE)
-        self.write("docs/read.md", "right")
+        self.write("pages/read.md", "right")
         self.job = jobs.Job("a", [jobs.PYTHON, "tests/runner/run_unittest.py", "tests/x/test_a.py"],
                             count=results.from_unittest, reads_all=False)
 
@@ -48,7 +48,7 @@ class Kept(unittest.TestCase):
 
     def test_only_a_file_that_the_job_can_have_read_repeats_it(self):
         self.assertEqual([self.check(), self.check()], ["passed", "reused"])
-        for name in ("docs/other.md", "tests/x/test_b.py", "tests/bench/drain"):
+        for name in ("pages/other.md", "tests/x/test_b.py", "tests/bench/drain"):
             self.write(name, "new")
             self.assertEqual(self.check(), "reused", name)
         for name in ("broker/main.c", "docs/man/stepdown.1", "tests/support/cluster.py"):
@@ -60,13 +60,13 @@ class Kept(unittest.TestCase):
     def test_a_job_that_reads_through_other_programs_depends_on_every_page(self):
         self.job.reads_all = True
         self.assertEqual(self.check(), "passed")
-        self.write("docs/other.md", "new")
+        self.write("pages/other.md", "new")
         self.assertEqual(self.check(), "passed")
 
     def test_a_corrected_page_is_no_repetition(self):
-        self.write("docs/read.md", "wrong")
+        self.write("pages/read.md", "wrong")
         self.assertEqual([self.check(), self.check()], ["failed", "failed"])
-        self.write("docs/read.md", "right")
+        self.write("pages/read.md", "right")
         self.assertEqual((self.check(), self.kept.repeated), ("passed", []))
 
     def test_a_pass_after_a_failure_is_reported_every_time(self):
