@@ -48,6 +48,7 @@ class Container(DevCase):
             kill "$container"
             wait "$container"
 
+            rm container.log
             stepdown dev up --foreground >container.log &
             container=$!
             started
