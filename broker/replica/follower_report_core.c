@@ -39,7 +39,9 @@ int follower_tally_add(struct follower_tally *t, enum tally_pass pass, const str
 {
         for (struct leader_replica *f = l->replicas; f < l->replicas + l->n_replicas; f++) {
                 /* A member of the ISR has reached the high watermark, even if it has not fetched here yet. */
-                const struct copying_ends ends = {.leader = l->leo, .follower = MAX(f->leo, l->hw)};
+                const struct copying_ends ends = {.leader = l->leo,
+                                                  .follower = MAX(f->leo, l->hw),
+                                                  .n_unprotected = transfer->n_unprotected};
                 const struct lagging_follower entry = {*topic_id, partition, f->id};
                 int64_t steady_ms =
                         ends.follower < transfer->unprotected_end ? f->last_caught_up_ms : SIGHTING_BOUNDED;

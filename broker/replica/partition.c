@@ -625,7 +625,7 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
                 if (ret->error != KAFKA_NONE)
                         note_failed_append(p, ret->error, data, len);
                 else if (acks != -1)
-                        transfer_on_unprotected_append(&p->transfer, ret->required_offset);
+                        transfer_on_unprotected_append(&p->transfer, ret->base_offset, ret->required_offset);
                 else if (ret_effects->appended)
                         write_window_on_append(&p->window, &p->leader, p->env->window_bytes, ret->base_offset,
                                                (int64_t)len);

@@ -11,7 +11,7 @@ void sighting_add_pace(const struct sighting *s, struct copying_ends now, struct
 static void set_mark(struct sighting *s, const struct sighting_poll *poll, struct copying_ends now)
 {
         if (s->marked == 0 || poll->now_ms - s->base_ms > 2 * poll->limit_ms) {
-                s->base = now.follower;
+                s->base = now;
                 s->base_ms = poll->now_ms;
         }
         s->marked = poll->roll_call;
@@ -29,8 +29,8 @@ static bool has_more_time(const struct sighting *s, int64_t age_ms, const struct
         /* Such a backlog cannot keep growing, and the partitions take turns at copying theirs. */
         if (steady_ms == SIGHTING_BOUNDED)
                 return copying_keeps_pace(&(struct copying_pace){.copied = pace->copied}, age_ms);
-        /* Any other can grow until it costs the follower its place in the ISR. Only the rule for the ISR
-         * shows that: between two readings a second apart, even a constant backlog often seems to grow. */
+        /* Any other can grow too slowly for a pace to show it, and still cost the follower its place in the
+         * ISR. The rule for the ISR measures whole laps, so it notices that. */
         return steady_ms >= s->marked_ms - COPYING_PACE_LIMIT_MS && copying_keeps_pace(pace, age_ms);
 }
 

@@ -13,9 +13,10 @@ struct sighting {
         int64_t marked; /* the roll call of the mark; there is none if that is `passed` */
         int64_t mark, marked_ms;
         bool owes_fetch; /* it has not fetched since the mark was set; the leader clears this */
-        /* The offset and the time from which its pace is measured. A frequent roll call does not renew this
-         * with each mark. */
-        int64_t base, base_ms;
+        /* The reading from which its pace is measured. A frequent roll call does not renew this with each
+         * mark. */
+        struct copying_ends base;
+        int64_t base_ms;
 };
 
 struct sighting_poll {

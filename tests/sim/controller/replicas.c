@@ -222,7 +222,7 @@ void replica_produce(struct broker *b, int32_t partition, bool is_acks_all, bool
         if (is_acks_all)
                 write_window_on_append(&r->m.window, &r->m.leader, WINDOW_RECORDS, r->end - 1, is_large);
         else
-                transfer_on_unprotected_append(&r->m.transfer, r->end);
+                transfer_on_unprotected_append(&r->m.transfer, r->end - 1, r->end);
         replica_perform(b, partition, &e);
         lanes_wake(b);
 }

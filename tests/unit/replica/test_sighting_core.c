@@ -10,11 +10,11 @@
 
 static struct sighting seen;
 static struct copying_pace other_partitions;
-static int64_t steady_ms;
+static int64_t steady_ms, n_unprotected;
 
 static bool is_behind(int64_t roll_call, int64_t now_ms, int64_t leader_end, int64_t follower_end)
 {
-        const struct copying_ends ends = {leader_end, follower_end};
+        const struct copying_ends ends = {leader_end, follower_end, n_unprotected};
         struct copying_pace pace = other_partitions;
 
         sighting_add_pace(&seen, ends, &pace);
@@ -25,7 +25,7 @@ static bool is_behind(int64_t roll_call, int64_t now_ms, int64_t leader_end, int
 static void given_ends(int64_t leader_end, int64_t follower_end)
 {
         seen = (struct sighting){0};
-        steady_ms = 0;
+        steady_ms = n_unprotected = 0;
         other_partitions = (struct copying_pace){0};
         assert_false(is_behind(1, 0, leader_end, follower_end));
         assert_int_equal(seen.passed, 0);
@@ -109,7 +109,7 @@ static void any_other_follower_is_behind_after_the_usual_limit(void **state)
         (void)state;
         given_a_fetching_follower_that_lacks(300);
         assert_true(is_behind(1, 1001, 300, 0));    /* it has stopped */
-        assert_true(is_behind(1, 1001, 1300, 200)); /* the producers outrun it by far */
+        assert_true(is_behind(1, 1001, 1300, 200)); /* it would need five seconds */
         assert_true(is_behind(1, 1001, 300, 20));   /* it would need 15 seconds */
 }
 
@@ -123,11 +123,27 @@ static void a_follower_whose_backlog_has_been_creeping_up_gets_no_more_time(void
         assert_true(is_behind(1, 1500, 462, 150));
 }
 
-static void one_second_of_growth_decides_nothing(void **state)
+static void growth_from_writes_with_acks_all_decides_nothing(void **state)
 {
         (void)state;
         given_a_fetching_follower_that_lacks(300);
+        n_unprotected = 10;
         assert_false(is_behind(1, 1001, 450, 100));
+}
+
+/* The follower copies one record per millisecond. The rule for the ISR has not noticed the flood yet. */
+static void a_flood_with_acks_1_gets_only_the_usual_limit_however_recently_it_began(void **state)
+{
+        (void)state;
+        for (int64_t percent = 110; percent <= 500; percent += 10)
+                for (int64_t began_ms = -4000; began_ms < 0; began_ms += 100) {
+                        int64_t backlog = -began_ms * (percent - 100) / 100;
+
+                        given_a_fetching_follower_that_lacks(backlog);
+                        steady_ms = began_ms;
+                        n_unprotected = 1001 * percent / 100;
+                        assert_int_equal(is_behind(1, 1001, backlog + n_unprotected, 1001), backlog > 1001);
+                }
 }
 
 static void a_backlog_that_the_window_bounds_need_only_be_copied_in_time(void **state)
@@ -162,7 +178,8 @@ int main(void)
                 cmocka_unit_test(a_follower_that_keeps_pace_passes_when_it_reaches_the_mark),
                 cmocka_unit_test(any_other_follower_is_behind_after_the_usual_limit),
                 cmocka_unit_test(a_follower_whose_backlog_has_been_creeping_up_gets_no_more_time),
-                cmocka_unit_test(one_second_of_growth_decides_nothing),
+                cmocka_unit_test(growth_from_writes_with_acks_all_decides_nothing),
+                cmocka_unit_test(a_flood_with_acks_1_gets_only_the_usual_limit_however_recently_it_began),
                 cmocka_unit_test(a_backlog_that_the_window_bounds_need_only_be_copied_in_time),
                 cmocka_unit_test(a_partition_may_await_its_turn_on_a_busy_link_but_not_for_long),
         };
