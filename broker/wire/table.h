@@ -179,6 +179,7 @@ void wire_set_int(const struct wire_field *f, void *member, int64_t value);
 void wire_set_default(const struct wire_field *f, void *member);
 bool wire_is_default(const struct wire_field *f, const void *member);
 
+/* Like wire_set_default(), for a member that is already zero. That is the default of most fields. */
 static inline void wire_set_default_of_zeroed(const struct wire_field *f, void *member)
 {
         if (f->default_int != 0 || f->default_null || (f->type == WIRE_STRUCT && !f->array))
