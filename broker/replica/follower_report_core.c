@@ -35,16 +35,12 @@ static struct copying_pace *pace_of(struct follower_tally *t, int32_t id)
 }
 
 int follower_tally_add(struct follower_tally *t, enum tally_pass pass, const struct uuid *topic_id,
-                       int32_t partition, struct leader *l, const struct transfer *transfer)
+                       int32_t partition, struct leader *l, const struct uncommitted *uncommitted)
 {
         for (struct leader_replica *f = l->replicas; f < l->replicas + l->n_replicas; f++) {
                 /* A member of the ISR has reached the high watermark, even if it has not fetched here yet. */
-                const struct copying_ends ends = {.leader = l->leo,
-                                                  .follower = MAX(f->leo, l->hw),
-                                                  .n_unprotected = transfer->n_unprotected};
+                const struct copying_ends ends = {.leader = l->leo, .follower = MAX(f->leo, l->hw)};
                 const struct lagging_follower entry = {*topic_id, partition, f->id};
-                int64_t steady_ms =
-                        ends.follower < transfer->unprotected_end ? f->last_caught_up_ms : SIGHTING_BOUNDED;
                 struct copying_pace *pace;
 
                 /* The controller may have accepted a proposal already. */
@@ -53,12 +49,14 @@ int follower_tally_add(struct follower_tally *t, enum tally_pass pass, const str
                 pace = pace_of(t, f->id);
                 if (!pace)
                         return -ENOMEM;
-                if (pass == TALLY_PACES)
-                        sighting_add_pace(&f->sighting, ends, pace);
-                else if (!sighting_update(&f->sighting, &t->poll, ends, pace, steady_ms))
+                if (pass == TALLY_PACES) {
+                        pace->copied += sighting_copied(&f->sighting, ends.follower);
+                        uncommitted_add_to(uncommitted, ends.follower, &pace->backlog);
+                } else if (!sighting_update(&f->sighting, &t->poll, ends, pace)) {
                         t->complete = MIN(t->complete, f->sighting.passed);
-                else if (buf_append(&t->behind, &entry, sizeof(entry)) < 0)
+                } else if (buf_append(&t->behind, &entry, sizeof(entry)) < 0) {
                         return -ENOMEM;
+                }
         }
         return 0;
 }

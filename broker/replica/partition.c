@@ -71,6 +71,7 @@ void partition_set_role(struct partition *p, enum replica_role role)
                 note_refusal(p, KAFKA_NOT_LEADER_OR_FOLLOWER); /* by us or the leader before */
                 transfer_begin_term(&p->transfer, partition_log_end_offset(p->log));
                 write_window_begin_term(&p->window);
+                p->uncommitted = (struct uncommitted){0};
                 partition_log_limit_purge(p->log);
                 p->replaces_damage = false;
         }
@@ -512,6 +513,8 @@ void partition_append_locked(struct partition *p, log_append_fn *append, uint8_t
         partition_changed(p);
         if (!ret->is_unprotected)
                 p->leader.durable_end = ret->required_offset;
+        uncommitted_on_append(&p->uncommitted, p->hw, ret->required_offset, (int64_t)len,
+                              !ret->is_unprotected);
         leader_on_append(&p->leader, partition_log_end_offset(p->log), clock_mono_ms(), &e);
         partition_take_effects(p, &e, effects);
 }
@@ -625,7 +628,7 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
                 if (ret->error != KAFKA_NONE)
                         note_failed_append(p, ret->error, data, len);
                 else if (acks != -1)
-                        transfer_on_unprotected_append(&p->transfer, ret->base_offset, ret->required_offset);
+                        transfer_on_unprotected_append(&p->transfer, ret->required_offset);
                 else if (ret_effects->appended)
                         write_window_on_append(&p->window, &p->leader, p->env->window_bytes, ret->base_offset,
                                                (int64_t)len);

@@ -22,6 +22,7 @@
 #include "replica/read_replica_core.h"
 #include "replica/replica_manager.h"
 #include "replica/transfer_core.h"
+#include "replica/uncommitted_core.h"
 #include "replica/write_window_core.h"
 #include "wire/source_report.h"
 
@@ -96,6 +97,7 @@ struct partition {
         int64_t rejected_producer_id, rejected_ms; /* of the latest invalid batch; 0 ms: none lately */
         struct leader leader;                      /* valid while role is LEADER */
         struct transfer transfer;                  /* likewise; inactive otherwise */
+        struct uncommitted uncommitted;            /* likewise */
         struct write_window window;                /* likewise, except for its reservations */
         int32_t *replicas, n_replicas;
         struct list loads;     /* see partition_load.c */

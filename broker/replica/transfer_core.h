@@ -28,7 +28,6 @@ struct transfer {
         bool active;
         int32_t successor;
         int64_t unprotected_end; /* the offset behind the last unprotected record */
-        int64_t n_unprotected;   /* how many of them were appended in this term */
         int64_t mark;            /* what the successor must reach; at most unprotected_end */
         int64_t marked_ms, sealed_until_ms;
 };
@@ -40,7 +39,7 @@ struct transfer_progress {
 
 /* Leadership begins with a log that ends at @leo. Any record in it may be unprotected. */
 void transfer_begin_term(struct transfer *t, int64_t leo);
-void transfer_on_unprotected_append(struct transfer *t, int64_t base_offset, int64_t end_offset);
+void transfer_on_unprotected_append(struct transfer *t, int64_t end_offset);
 struct transfer_progress transfer_poll(struct transfer *t, const struct leader *l, int32_t successor,
                                        int64_t now_ms);
 void transfer_cancel(struct transfer *t);

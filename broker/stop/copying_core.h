@@ -4,10 +4,10 @@
  * replica.lag.time.max.ms, and for ever while its partition is idle. So a stop has the leader's log end read
  * as a mark, and relies only on followers that are seen at that mark in time.
  *
- * Producers that fill a link leave a constant backlog, so a follower that keeps pace with them has longer to
- * reach the mark, provided that its leader keeps it in the ISR. Apache Kafka does not, so its driver never
- * measures a pace. A follower has no more time if it has stopped, is too far behind, or is outrun by the
- * producers that do not wait for it. */
+ * Producers with acks=all that fill a link leave a constant backlog, so a follower that keeps pace with them
+ * has longer to reach the mark, provided that its leader keeps it in the ISR. Apache Kafka does not, so its
+ * driver never measures a pace. A follower that has stopped has no more time, and neither has one that lacks
+ * much of what other producers have written. */
 #pragma once
 
 #include "base/util.h"
@@ -34,18 +34,21 @@ static inline bool copying_has_reached(int64_t mark, int64_t follower_end)
 /* The log ends of a leader and its follower at one moment. Either may be COPYING_UNKNOWN. */
 struct copying_ends {
         int64_t leader, follower;
-        int64_t n_unprotected; /* the records that this leader has appended with acks=0 or acks=1 */
 };
 
-/* What one follower has done between two readings, in records. It is a sum over partitions, because a fetch
- * serves them in turns, so that a single one can wait for seconds on a busy link. Begins as {0}. */
+/* The bytes that a follower lacks. */
+struct copying_backlog {
+        int64_t queued;      /* written with acks=all, which the write window bounds */
+        int64_t unprotected; /* written with acks=0 or acks=1 */
+};
+
+/* How one follower is doing. It is a sum over partitions, because a fetch serves them in turns, so that a
+ * single one can wait for seconds on a busy link. Begins as {0}. */
 struct copying_pace {
-        double copied, backlog;
-        double unprotected; /* written meanwhile with acks=0 or acks=1 */
+        int64_t copied; /* records, between two readings */
+        struct copying_backlog backlog;
 };
 
-/* Adds one partition, unless an offset is unknown. */
-void copying_pace_add(struct copying_pace *p, struct copying_ends before, struct copying_ends after);
 /* Whether the follower may still reach a mark that is @age_ms old, although it has missed the usual limit.
  * @p covers at least that time. */
 bool copying_keeps_pace(const struct copying_pace *p, int64_t age_ms);

@@ -6,23 +6,28 @@
 #define BURST_RECORDS 100
 #define SLOW_LINK_MS  600 /* per large record, so that a burst takes a minute */
 #define BUSY_LINK_MS  200
+/* A flood begins with a backlog of two seconds, and then writes a fifth more than the follower copies. */
+#define FLOOD_LINK_MS       40
+#define FLOOD_FIRST_RECORDS 50
+#define FLOOD_RECORDS       6
+#define FLOOD_MS            200
 
 bool fault_is_active(const struct fault *f)
 {
         return f->began_ms <= time_ms && f->ended_ms == NEVER;
 }
 
-static bool has_fault(enum fault_kind kind, int32_t broker)
+static const struct fault *find_fault(enum fault_kind kind, int32_t broker)
 {
         for (const struct fault *f = world.faults; f < world.faults + world.n_faults; f++)
                 if (f->kind == kind && f->broker == broker && fault_is_active(f))
-                        return true;
-        return false;
+                        return f;
+        return NULL;
 }
 
 bool host_is_lost(int32_t id)
 {
-        return has_fault(FAULT_LOSE_HOST, id);
+        return find_fault(FAULT_LOSE_HOST, id);
 }
 
 bool fault_breaks_link(const struct fault *f, int32_t from, int32_t to)
@@ -49,17 +54,34 @@ bool link_works(int32_t from, int32_t to)
 
 int64_t link_ms_per_large_record(int32_t follower)
 {
-        if (has_fault(FAULT_LAG, follower))
-                return SLOW_LINK_MS;
+        const struct fault *lag = find_fault(FAULT_LAG, follower);
+
+        if (lag)
+                return lag->is_flood ? FLOOD_LINK_MS : SLOW_LINK_MS;
         return world.is_saturated && world.repaired_ms == NEVER ? BUSY_LINK_MS : 0;
 }
 
-static void write_burst(void)
+static void write_large_records(int n)
 {
         for_each_broker (b)
                 for_each_partition (p)
-                        for (int i = 0; i < BURST_RECORDS && !world.partitions[p].is_idle; i++)
+                        for (int i = 0; i < n && !world.partitions[p].is_idle; i++)
                                 replica_produce(b, p, false, true);
+}
+
+static void on_flood(struct event *e)
+{
+        if (!fault_is_active(container_of(e, struct fault, flood)))
+                return;
+        write_large_records(FLOOD_RECORDS);
+        event_schedule(e, NULL, FLOOD_MS, on_flood);
+}
+
+static void begin_lag(struct fault *f)
+{
+        write_large_records(f->is_flood ? FLOOD_FIRST_RECORDS : BURST_RECORDS);
+        if (f->is_flood)
+                event_schedule(&f->flood, NULL, FLOOD_MS, on_flood);
 }
 
 static void delete_controller_znode(void)
@@ -88,9 +110,9 @@ static void on_end(struct event *e)
 
         trace("END of %s of broker %d", fault_names[f->kind], (int)f->broker);
         f->ended_ms = time_ms;
-        if (f->kind == FAULT_FREEZE && !has_fault(FAULT_FREEZE, b->id))
+        if (f->kind == FAULT_FREEZE && !find_fault(FAULT_FREEZE, b->id))
                 broker_set_frozen(b, false);
-        if (f->kind == FAULT_EXPIRE && b->runs && !has_fault(FAULT_EXPIRE, b->id))
+        if (f->kind == FAULT_EXPIRE && b->runs && !find_fault(FAULT_EXPIRE, b->id))
                 fake_zk_set_cut_off(b->zk, false);
         if ((f->kind == FAULT_CRASH || f->kind == FAULT_LOSE_HOST) && !is_kept_down(b))
                 broker_start(b);
@@ -112,7 +134,7 @@ static void on_begin(struct event *e)
         else if (f->kind == FAULT_EXPIRE && b->runs)
                 fake_zk_set_cut_off(b->zk, true);
         else if (f->kind == FAULT_LAG)
-                write_burst();
+                begin_lag(f);
         else if (f->kind == FAULT_FAILOVER)
                 delete_controller_znode();
         else if (f->kind == FAULT_LOSE_RESPONSE && controller)

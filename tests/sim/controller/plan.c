@@ -116,6 +116,16 @@ static void aim_at_succession(void)
                 world.demoted = replicas[1 + draw(world.partitions[0].n_replicas - 1)];
 }
 
+/* A flood misleads a stop only while it is young, and harms clients only after the ISR has shrunk. */
+static void make_flood(struct fault *f)
+{
+        f->is_flood = true;
+        f->follows_restart = false;
+        f->delay_ms = -PICK(50, 1000, 4000);
+        f->duration_ms = 70000;
+        world.operations[0].downtime_ms = 40000;
+}
+
 void plan_draw(void)
 {
         enum operation_kind kind = (enum operation_kind)draw(N_OPERATION_KINDS);
@@ -147,6 +157,9 @@ void plan_draw(void)
                 draw_fault(&world.faults[i]);
         if (draw(3) == 0)
                 aim_at_succession();
+        for (int32_t i = 0; i < world.n_faults; i++)
+                if (world.faults[i].kind == FAULT_LAG && draw(3) == 0)
+                        make_flood(&world.faults[i]);
 }
 
 void plan_print(void)

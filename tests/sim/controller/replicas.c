@@ -6,6 +6,8 @@
 #include "world.h"
 
 #define WINDOW_RECORDS      8
+#define LARGE_BYTES         1000000
+#define SMALL_BYTES         100
 #define PROPOSAL_TIMEOUT_MS 5000
 #define PROPOSAL_RETRY_MS   200
 
@@ -27,6 +29,7 @@ void replica_set_role(struct broker *b, int32_t partition, enum role role)
         if (role == ROLE_LEADER && r->m.role != ROLE_LEADER) {
                 transfer_begin_term(&r->m.transfer, r->end);
                 write_window_begin_term(&r->m.window);
+                r->m.uncommitted = (struct uncommitted){0};
                 r->m.unanswered = r->end;
         }
         if (role != ROLE_LEADER) {
@@ -222,7 +225,9 @@ void replica_produce(struct broker *b, int32_t partition, bool is_acks_all, bool
         if (is_acks_all)
                 write_window_on_append(&r->m.window, &r->m.leader, WINDOW_RECORDS, r->end - 1, is_large);
         else
-                transfer_on_unprotected_append(&r->m.transfer, r->end - 1, r->end);
+                transfer_on_unprotected_append(&r->m.transfer, r->end);
+        uncommitted_on_append(&r->m.uncommitted, r->hw, r->end, is_large ? LARGE_BYTES : SMALL_BYTES,
+                              is_acks_all);
         replica_perform(b, partition, &e);
         lanes_wake(b);
 }

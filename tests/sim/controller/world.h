@@ -13,6 +13,7 @@
 #include "events.h"
 #include "health/monitor.h"
 #include "replica/transfer_core.h"
+#include "replica/uncommitted_core.h"
 #include "replica/write_window_core.h"
 
 #define BROKERS_MAX    4
@@ -52,6 +53,7 @@ struct replica {
                 struct leader leader;
                 struct transfer transfer;
                 struct write_window window;
+                struct uncommitted uncommitted;
                 int32_t unanswered; /* the first offset whose producer may still await a response */
         } m;
 };
@@ -111,9 +113,10 @@ struct fault {
         int32_t broker, other;
         bool follows_restart; /* `delay_ms` counts from the restart of the subject, and not from the operation
                                */
+        bool is_flood;        /* with FAULT_LAG: the producers keep outrunning it, in place of one burst */
         int64_t delay_ms, duration_ms;
         int64_t began_ms, ended_ms; /* NEVER until then */
-        struct event event;
+        struct event event, flood;
 };
 
 enum operation_kind {

@@ -9,24 +9,21 @@
 #include "stop/copying_core.h"
 
 static struct sighting seen;
-static struct copying_pace other_partitions;
-static int64_t steady_ms, n_unprotected;
+static struct copying_pace pace; /* with the records that it has copied in other partitions */
 
 static bool is_behind(int64_t roll_call, int64_t now_ms, int64_t leader_end, int64_t follower_end)
 {
-        const struct copying_ends ends = {leader_end, follower_end, n_unprotected};
-        struct copying_pace pace = other_partitions;
+        struct copying_pace sum = pace;
 
-        sighting_add_pace(&seen, ends, &pace);
-        return sighting_update(&seen, &(struct sighting_poll){roll_call, 1000, now_ms}, ends, &pace,
-                               steady_ms);
+        sum.copied += sighting_copied(&seen, follower_end);
+        return sighting_update(&seen, &(struct sighting_poll){roll_call, 1000, now_ms},
+                               (struct copying_ends){leader_end, follower_end}, &sum);
 }
 
 static void given_ends(int64_t leader_end, int64_t follower_end)
 {
         seen = (struct sighting){0};
-        steady_ms = n_unprotected = 0;
-        other_partitions = (struct copying_pace){0};
+        pace = (struct copying_pace){.backlog.queued = 1000};
         assert_false(is_behind(1, 0, leader_end, follower_end));
         assert_int_equal(seen.passed, 0);
 }
@@ -104,63 +101,41 @@ static void a_follower_that_keeps_pace_passes_when_it_reaches_the_mark(void **st
         assert_int_equal(seen.passed, 1);
 }
 
-static void any_other_follower_is_behind_after_the_usual_limit(void **state)
+static void a_follower_that_has_stopped_is_behind_after_the_usual_limit(void **state)
 {
         (void)state;
         given_a_fetching_follower_that_lacks(300);
-        assert_true(is_behind(1, 1001, 300, 0));    /* it has stopped */
-        assert_true(is_behind(1, 1001, 1300, 200)); /* it would need five seconds */
-        assert_true(is_behind(1, 1001, 300, 20));   /* it would need 15 seconds */
-}
-
-static void a_follower_whose_backlog_has_been_creeping_up_gets_no_more_time(void **state)
-{
-        (void)state;
-        given_a_fetching_follower_that_lacks(300);
-        steady_ms = -COPYING_PACE_LIMIT_MS;
-        assert_false(is_behind(1, 1500, 462, 150));
-        steady_ms--;
-        assert_true(is_behind(1, 1500, 462, 150));
-}
-
-static void growth_from_writes_with_acks_all_decides_nothing(void **state)
-{
-        (void)state;
-        given_a_fetching_follower_that_lacks(300);
-        n_unprotected = 10;
-        assert_false(is_behind(1, 1001, 450, 100));
-}
-
-/* The follower copies one record per millisecond. The rule for the ISR has not noticed the flood yet. */
-static void a_flood_with_acks_1_gets_only_the_usual_limit_however_recently_it_began(void **state)
-{
-        (void)state;
-        for (int64_t percent = 110; percent <= 500; percent += 10)
-                for (int64_t began_ms = -4000; began_ms < 0; began_ms += 100) {
-                        int64_t backlog = -began_ms * (percent - 100) / 100;
-
-                        given_a_fetching_follower_that_lacks(backlog);
-                        steady_ms = began_ms;
-                        n_unprotected = 1001 * percent / 100;
-                        assert_int_equal(is_behind(1, 1001, backlog + n_unprotected, 1001), backlog > 1001);
-                }
-}
-
-static void a_backlog_that_the_window_bounds_need_only_be_copied_in_time(void **state)
-{
-        (void)state;
-        given_a_fetching_follower_that_lacks(300);
-        steady_ms = SIGHTING_BOUNDED;
+        assert_false(is_behind(1, 1000, 300, 0));
         assert_true(is_behind(1, 1001, 300, 0));
+}
+
+static void only_a_backlog_of_writes_with_acks_all_gives_more_time(void **state)
+{
+        (void)state;
+        given_a_fetching_follower_that_lacks(300);
+        pace.backlog = (struct copying_backlog){.queued = 1000, .unprotected = 249};
         assert_false(is_behind(1, 1001, 500, 100));
         assert_true(is_behind(1, COPYING_PACE_LIMIT_MS + 1, 500, 200));
+        pace.backlog.unprotected = 250;
+        assert_false(is_behind(1, 1000, 500, 100));
+        assert_true(is_behind(1, 1001, 500, 100));
+        pace.backlog = (struct copying_backlog){0}; /* it lacks the records of an earlier leader */
+        assert_true(is_behind(1, 1001, 300, 100));
+}
+
+static void the_records_that_it_copies_for_another_topic_excuse_no_flood_with_acks_1(void **state)
+{
+        (void)state;
+        given_a_fetching_follower_that_lacks(300);
+        pace = (struct copying_pace){.copied = 100000, .backlog = {.queued = 1000, .unprotected = 1000}};
+        assert_true(is_behind(1, 1001, 450, 100));
 }
 
 static void a_partition_may_await_its_turn_on_a_busy_link_but_not_for_long(void **state)
 {
         (void)state;
         given_a_fetching_follower_that_lacks(10);
-        other_partitions = (struct copying_pace){.copied = 1000, .backlog = 500};
+        pace.copied = 1000;
         assert_false(is_behind(1, COPYING_PACE_LIMIT_MS, 10, 0));
         assert_true(is_behind(1, COPYING_PACE_LIMIT_MS + 1, 10, 0));
         seen.owes_fetch = true;
@@ -176,11 +151,9 @@ int main(void)
                 cmocka_unit_test(a_late_follower_has_to_reach_a_new_mark),
                 cmocka_unit_test(the_limit_outlasts_a_fetch_that_waits),
                 cmocka_unit_test(a_follower_that_keeps_pace_passes_when_it_reaches_the_mark),
-                cmocka_unit_test(any_other_follower_is_behind_after_the_usual_limit),
-                cmocka_unit_test(a_follower_whose_backlog_has_been_creeping_up_gets_no_more_time),
-                cmocka_unit_test(growth_from_writes_with_acks_all_decides_nothing),
-                cmocka_unit_test(a_flood_with_acks_1_gets_only_the_usual_limit_however_recently_it_began),
-                cmocka_unit_test(a_backlog_that_the_window_bounds_need_only_be_copied_in_time),
+                cmocka_unit_test(a_follower_that_has_stopped_is_behind_after_the_usual_limit),
+                cmocka_unit_test(only_a_backlog_of_writes_with_acks_all_gives_more_time),
+                cmocka_unit_test(the_records_that_it_copies_for_another_topic_excuse_no_flood_with_acks_1),
                 cmocka_unit_test(a_partition_may_await_its_turn_on_a_busy_link_but_not_for_long),
         };
 

@@ -20,7 +20,7 @@ static int set_up(void **state)
         f = (struct fixture){.replicas = {{.id = 1, .leo = 100}, {.id = 2, .leo = 60}, {.id = 3, .leo = 50}},
                              .leader = {.self = 1, .hw = 50, .replicas = f.replicas, .n_replicas = 3}};
         transfer_begin_term(&f.transfer, 0);
-        transfer_on_unprotected_append(&f.transfer, 0, 100);
+        transfer_on_unprotected_append(&f.transfer, 100);
         *state = &f;
         return 0;
 }
@@ -58,7 +58,7 @@ static void records_appended_while_catching_up_are_handed_over_too(void **state)
         struct fixture *f = *state;
 
         (void)poll_for(f, 2, 1);
-        transfer_on_unprotected_append(&f->transfer, 100, 110);
+        transfer_on_unprotected_append(&f->transfer, 110);
         f->replicas[1].leo = 100;
         assert_false(poll_for(f, 2, 2).ready);
         assert_int_equal(transfer_state(&f->transfer, 2), TRANSFER_SEALED);
@@ -100,7 +100,7 @@ static void acks_still_wait_for_the_successor_after_the_seal_has_expired(void **
         assert_true(poll_for(f, 2, 1).ready);
         assert_int_equal(transfer_state(&f->transfer, TRANSFER_SEAL_MS), TRANSFER_SEALED);
         assert_int_equal(transfer_state(&f->transfer, TRANSFER_SEAL_MS + 1), TRANSFER_CATCHING_UP);
-        transfer_on_unprotected_append(&f->transfer, 100, 101);
+        transfer_on_unprotected_append(&f->transfer, 101);
         assert_false(transfer_may_ack(&f->transfer, &f->leader, 101));
         assert_false(poll_for(f, 2, TRANSFER_SEAL_MS + 1).ready);
 }
@@ -125,7 +125,7 @@ static void only_the_announced_successor_of_a_sealed_transfer_lacks_nothing(void
         assert_int_equal(transfer_abandoned(&f->transfer, &f->leader, 2), 40);
         f->replicas[1].leo = 100;
         (void)poll_for(f, 2, 2);
-        transfer_on_unprotected_append(&f->transfer, 100, 101); /* not acknowledged yet */
+        transfer_on_unprotected_append(&f->transfer, 101); /* not acknowledged yet */
         assert_int_equal(transfer_abandoned(&f->transfer, &f->leader, 2), 0);
         assert_int_equal(transfer_abandoned(&f->transfer, &f->leader, SUCCESSOR_ANNOUNCED), 0);
         assert_int_equal(transfer_abandoned(&f->transfer, &f->leader, 3), 51);
@@ -148,25 +148,13 @@ static void the_seal_outlasts_a_constant_backlog(void **state)
         struct fixture *f = *state;
 
         (void)poll_for(f, 2, 0);
-        transfer_on_unprotected_append(&f->transfer, 100, 140);
+        transfer_on_unprotected_append(&f->transfer, 140);
         f->replicas[1].leo = 100;
         assert_false(poll_for(f, 2, 2000).ready);
         assert_false(poll_for(f, 2, 3999).ready);
         assert_int_equal(transfer_state(&f->transfer, 4000), TRANSFER_SEALED);
         f->replicas[1].leo = 140;
         assert_true(poll_for(f, 2, 4000).ready);
-}
-
-static void only_a_new_term_restarts_the_count_of_unprotected_records(void **state)
-{
-        struct fixture *f = *state;
-
-        (void)poll_for(f, 2, 0);
-        transfer_on_unprotected_append(&f->transfer, 130, 140);
-        transfer_cancel(&f->transfer);
-        assert_int_equal(f->transfer.n_unprotected, 110);
-        transfer_begin_term(&f->transfer, 140);
-        assert_int_equal(f->transfer.n_unprotected, 0);
 }
 
 int main(void)
@@ -177,7 +165,6 @@ int main(void)
                 cmocka_unit_test_setup(a_successor_that_has_every_record_must_still_fetch_after_a_roll_call,
                                        set_up),
                 cmocka_unit_test_setup(the_seal_outlasts_a_constant_backlog, set_up),
-                fixture_test(only_a_new_term_restarts_the_count_of_unprotected_records),
                 fixture_test(acks_do_not_wait_outside_a_transfer),
                 fixture_test(a_lagging_successor_slows_writes_but_does_not_stop_them),
                 fixture_test(records_appended_while_catching_up_are_handed_over_too),
