@@ -52,6 +52,7 @@ int follower_tally_add(struct follower_tally *t, enum tally_pass pass, const str
                 if (pass == TALLY_PACES) {
                         pace->copied += sighting_copied(&f->sighting, ends.follower);
                         uncommitted_add_to(uncommitted, ends.follower, &pace->backlog);
+                        pace->may_relapse |= t->poll.now_ms < f->relapse_until_ms;
                 } else if (!sighting_update(&f->sighting, &t->poll, ends, pace)) {
                         t->complete = MIN(t->complete, f->sighting.passed);
                 } else if (buf_append(&t->behind, &entry, sizeof(entry)) < 0) {

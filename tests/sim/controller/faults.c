@@ -79,6 +79,8 @@ static void on_flood(struct event *e)
 
 static void begin_lag(struct fault *f)
 {
+        for_each_partition (p)
+                f->was_follower[p] = world.brokers[f->broker].replicas[p].m.role == ROLE_FOLLOWER;
         write_large_records(f->is_flood ? FLOOD_FIRST_RECORDS : BURST_RECORDS);
         if (f->is_flood)
                 event_schedule(&f->flood, NULL, FLOOD_MS, on_flood);

@@ -201,6 +201,10 @@ static bool answers_for_outage(const struct operation *o, int32_t partition)
                 if (fault_is_active(f) &&
                     link_broke_ms(f) > MAX(f->began_ms, o->verdict_ms - LINK_NOTICED_MS))
                         return false;
+                /* A broker that led when the flood began had no backlog, so nothing showed its slow link. */
+                if (fault_is_active(f) && f->is_flood && !f->was_follower[partition] &&
+                    f->began_ms > o->verdict_ms - 5000)
+                        return false;
                 /* A leader fetches from nobody, so the roll call cannot notice that it could not. */
                 if (fault_is_active(f) && f->kind == FAULT_BLOCK_LINK &&
                     f->broker == o->first_leader[partition] && o->subject->id != f->broker &&

@@ -114,6 +114,7 @@ struct fault {
         bool follows_restart; /* `delay_ms` counts from the restart of the subject, and not from the operation
                                */
         bool is_flood;        /* with FAULT_LAG: the producers keep outrunning it, in place of one burst */
+        bool was_follower[PARTITIONS_MAX]; /* when the flood began */
         int64_t delay_ms, duration_ms;
         int64_t began_ms, ended_ms; /* NEVER until then */
         struct event event, flood;
