@@ -138,7 +138,7 @@ class Tunnel(ClusterCase):
         cluster, backup = self.cluster, self.dir / "backup"
         cluster.create_topic("kept", 2, 3)
         subprocess.run(["kcat", "-b", cluster.bootstrap, "-Pt", "kept"], input=b"v\n" * 100, check=True)
-        subprocess.run(["sh", "-ec", block("sh", {"/var/lib/zookeeper": cluster.dir / f"zk{cluster.await_ensemble()}",
+        subprocess.run(["sh", "-ec", block("sh", {"/etc/zookeeper/conf": cluster.dir / f"zk{cluster.await_ensemble()}",
                                                   "/var/backups/zookeeper": backup})], check=True)
         for broker in cluster.brokers:
             broker.kill()

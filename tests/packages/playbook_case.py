@@ -133,6 +133,10 @@ class PlaybookCase(unittest.TestCase):
                 continue
             self.assertEqual(self.complaints(i), {})
 
+    def wait_for_renewed_certificate(self, i):
+        lasts = f"openssl s_client -connect b{i}:9092 | openssl x509 -checkend {300 * 86400}"
+        c.wait_for("it has the new certificate", lambda: self.control(lasts, check=False).returncode == 0, 60, 1)
+
     def assert_stops_were_protected(self):
         self.assertEqual([self.cluster.result(m)["unprotected"] for m in self.machines.values()],
                          [None] * len(self.machines))

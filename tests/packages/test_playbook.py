@@ -92,9 +92,7 @@ class FirstYear(PlaybookCase):
     def renew(self):
         self.assert_restarts([3, 0])
         for i in self.machines:
-            lasts = f"openssl s_client -connect b{i}:9092 | openssl x509 -checkend {300 * 86400}"
-            c.wait_for("it has the new certificate",
-                       lambda s=lasts: self.control(s, check=False).returncode == 0, 60, 1)
+            self.wait_for_renewed_certificate(i)
 
     def change_admins_password(self):
         shutil.copy(self.dir / "credentials/client.properties", self.dir / "old.properties")
@@ -141,14 +139,15 @@ class LostHost(PlaybookCase):
         self.play(prefix="faketime -f -355d ")
         self.on(1, "test -s /srv/zookeeper/version-2/currentEpoch")
         self.on(3, "systemctl stop zookeeper")
-        self.assertIn("cp -a /srv/zookeeper/version-2 /srv/other",
-                      self.play(PLAYBOOK_ONLY, fails=True, stepdown_zookeeper_settings={"dataDir": "/srv/other"}))
+        self.on(3, "echo 9 >/srv/zookeeper/version-2/currentEpoch; mkdir -p /srv/old/version-2; "
+                   "echo 8 >/srv/old/version-2/currentEpoch")
+        for other in ("/srv/empty", "/srv/old"):
+            self.assertIn(f"cp -a /srv/zookeeper/version-2 {other}",
+                          self.play(PLAYBOOK_ONLY, fails=True, stepdown_zookeeper_settings={"dataDir": other}))
         self.assertIn("not in the quorum", self.assert_restarts([0, 0], options="--limit b1,b2", fails=True,
                                                                 stepdown_deadline_seconds=5))
         for i in (1, 2):
-            lasts = f"openssl s_client -connect b{i}:9092 | openssl x509 -checkend {300 * 86400}"
-            c.wait_for("it has the new certificate",
-                       lambda s=lasts: self.control(s, check=False).returncode == 0, 60, 1)
+            self.wait_for_renewed_certificate(i)
 
 
 class EarlierCluster(PlaybookCase):
