@@ -16,8 +16,7 @@ from helm_case import COMMON, MANIFESTS, SMALL, HelmCase, host
 
 PROGRAMS = {"broker/stepdown-broker": "usr/sbin", "sidecar/stepdown-sidecar": "usr/sbin",
             "broker/cli/stepdown": "usr/bin"}
-TOOLS = [f"/bin/{name}" for name in (
-    "sh", "bash", "sleep", "cat", "tr", "wc", "grep", "tail", "curl", "base64", "getent", "tar", "flock", "timeout")]
+TOOLS = [f"/bin/{name}" for name in ("sh", "bash", "sleep", "cat", "tr", "wc", "grep", "tail", "curl", "base64", "tar")]
 BROKERS = "app.kubernetes.io/component=broker"
 ROLL = "app.kubernetes.io/component=roll"
 OWN_ZOOKEEPER = {"zookeeper": {"image": "localhost/zookeeper:test", "resources": SMALL}}

@@ -5,7 +5,9 @@ import unittest
 
 import cluster as c
 import release
+from existing_unit import commands
 from helm_case import COMMON
+from release_case import is_ready
 from secured_case import WITH_HELM, WITH_RENDERED_MANIFESTS, SecuredCase
 
 TIER = "release"
@@ -40,42 +42,46 @@ class Rendered(SecuredCase):
         return int(self.zookeeper_state(0)["Zxid"], 16)
 
 
-class DeletedServers(SecuredCase):
+class AbsentServer(SecuredCase):
     def server(self, number):
-        return self.pods(self.namespace).get(f"stepdown-zookeeper-{number}", {"metadata": {"uid": None}})
+        return self.pods(self.namespace).get(f"stepdown-zookeeper-{number}", {"metadata": {"uid": None}, "status": {}})
 
-    def log(self, number):
-        return self.shell(f"kubectl -n streams logs stepdown-zookeeper-{number}", check=False).stdout
+    def servers(self):
+        return [self.server(number)["metadata"]["uid"] for number in range(3)]
 
-    def delete_and_await_hooks(self, *numbers):
-        self.kubectl("delete", "pod", "--wait=false", *(f"stepdown-zookeeper-{number}" for number in numbers))
-        c.wait_for("the last one waits", lambda: "stops when both others are ready" in self.log(numbers[-1]), 60, 1)
+    def replace_a_hung_server(self):
+        pod = self.server(1)
+        task = pod["status"]["containerStatuses"][0]["containerID"].rpartition("/")[2]
+        self.plane.ctr("tasks", "kill", "--signal=SIGSTOP", task, node=pod["spec"]["nodeName"])
+        c.wait_for("it is not ready", lambda: not is_ready(self.server(1)), 120, 1)
+        self.kubectl("delete", "pod", "stepdown-zookeeper-1", "--timeout=3m")
+        self.wait_ready(self.namespace, 6)
 
-    def wait_replaced(self, servers):
-        c.wait_for("the pods are replaced", lambda: all(
-            self.server(number)["metadata"]["uid"] not in (None, pod["metadata"]["uid"])
-            for number, pod in servers.items()), 300, 1)
+    def place_a_pending_server_by_the_manual(self):
+        node = self.server(0)["spec"]["nodeName"]
+        cure = self.values["zookeeper"] | {"tolerations": [{"key": "reserved", "operator": "Exists"}]}
+        self.kubectl("taint", "node", node, "reserved:NoSchedule")
+        self.addCleanup(self.plane.kubectl, "taint", "node", node, "reserved-")
+        self.kubectl("delete", "pod", "stepdown-zookeeper-0")
+        c.wait_for("it has no node", lambda: "Unschedulable" in str(self.server(0)["status"]), 120, 1)
+        before = self.servers()
+        self.upgrade("--no-hooks")  # it changes no server, so it is accepted
+        self.assertIn("stepdown-zookeeper-0 is not ready", self.upgrade(check=False, zookeeper=cure).stderr)
+        pause, replace = commands("Change ZooKeeper while a server is down")
+        self.shell(pause)
+        self.upgrade("--no-hooks", zookeeper=cure)
+        self.assertEqual(self.servers(), before)
+        self.shell(f"pod=stepdown-zookeeper-0\n{replace}")
+        self.kubectl("rollout", "status", "statefulset/stepdown-zookeeper", "--timeout=10m")
+        self.assertFalse(set(before) & set(self.servers()))
 
-    def test_every_wait_ends_and_one_server_has_each_volume(self):
+    def test_no_other_server_stops_until_it_is_back(self):
         self.shell(WITH_HELM)
         self.wait_ready(self.namespace, 6)
         self.add_application()
-        before = {number: self.server(number) for number in (0, 1)}
         with self.writing():
-            self.delete_and_await_hooks(0, 1)
-            self.kubectl("delete", "pod", "stepdown-zookeeper-1", "--force", "--grace-period=0")
-            c.wait_for("its successor waits", lambda: "released the volume" in self.log(1), 60, 1)
-            self.wait_replaced(before)
-            self.wait_ready(self.namespace, 6)
-
-        self.kubectl("cordon", self.server(0)["spec"]["nodeName"])
-        self.addCleanup(self.plane.kubectl, "uncordon", self.server(0)["spec"]["nodeName"])
-        self.kubectl("delete", "pod", "stepdown-zookeeper-0")
-        before = {2: self.server(2)}
-        self.delete_and_await_hooks(2)
-        self.shell(self.log(2).split("To stop it anyway: ")[1].splitlines()[0].replace("kubectl", "kubectl -n streams"),
-                   check=False)  # the container may end before the command does
-        self.wait_replaced(before)
+            self.replace_a_hung_server()
+            self.place_a_pending_server_by_the_manual()
 
 
 class FromChart07(SecuredCase):

@@ -58,9 +58,7 @@ class Year(SecuredCase):
 
     def change_zookeeper_without_its_first_server(self):
         self.save_values(zookeeper=self.values["zookeeper"] | {"podLabels": {"team": "streams"}})
-        self.upgrade("--no-hooks")
-        c.wait_for("the deleted server waits",
-                   lambda: "stops when both others are ready" in self.kubectl("logs", SERVERS[2]).stdout, 120, 1)
+        self.assertIn("would lose its quorum", self.upgrade(check=False).stderr)
         self.shell("stepdown acls add --principal User:audit --operation Read --topic orders "
                    f"--bootstrap {self.client.bootstrap} --command-config credentials/client.properties")
         self.assertCountEqual([self.zookeeper_state(i)["Mode"] for i in (1, 2)], ["leader", "follower"])

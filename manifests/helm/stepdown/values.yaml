@@ -36,8 +36,7 @@ roll:
     requests: {cpu: 10m, memory: 32Mi}
     limits: {memory: 256Mi}
 
-# Limits a broker's drain and exit together, and a ZooKeeper server's wait for the others' quorum. Keep it within your
-# platform's time limits.
+# Limits a pod's drain and exit together. Keep it within your platform's time limits.
 terminationGracePeriodSeconds: 840
 
 # The broker derives its request, response, group and compaction budgets from the memory limit. The page cache also

@@ -1,6 +1,18 @@
 {{- if not .Values.zookeeper.connect }}
 {{- $labels := "app.kubernetes.io/name: stepdown-zookeeper" }}
 {{- $zookeeper := .Values.zookeeper }}
+{{- $pod := include "stepdown.zookeeperPod" . }}
+
+{{- /* A RollingUpdate deletes the last pod even while another is down, and server-side apply cannot change it to OnDelete. */}}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace "stepdown-zookeeper" }}
+{{- $restarts := and (eq (dig "spec" "updateStrategy" "type" "" $live) "RollingUpdate") (ne (dig "metadata" "annotations" "stepdown/pod" "" $live) (sha256sum $pod)) }}
+{{- if and $restarts (include "stepdown.zookeeperVotes" (list . 2)) }}
+{{- range until 2 }}
+{{- if not (include "stepdown.zookeeperVotes" (list $ .)) }}
+{{- fail (printf "stepdown-zookeeper-%d is not ready, so ZooKeeper would lose its quorum when this upgrade restarts stepdown-zookeeper-2: wait until it is ready, or see \"Change ZooKeeper while a server is down\" in docs/operating/kubernetes-upgrades.md" .) }}
+{{- end }}
+{{- end }}
+{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -38,23 +50,13 @@ spec:
   ports:
     - {name: client, port: 2181}
 ---
-# For scripts/await-quorum: the pods that are ready and not being deleted.
-apiVersion: v1
-kind: Service
-metadata:
-  name: stepdown-zookeeper-staying
-  namespace: {{ quote $.Release.Namespace }}
-  {{- include "stepdown.commonLabels" $ }}
-spec:
-  clusterIP: None
-  selector: {{- $labels | nindent 4 }}
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: stepdown-zookeeper
   namespace: {{ quote $.Release.Namespace }}
   {{- include "stepdown.commonLabels" $ }}
+  annotations: {stepdown/pod: {{ sha256sum $pod | quote }}}
 spec:
   serviceName: stepdown-zookeeper
   replicas: 3
@@ -62,42 +64,7 @@ spec:
   minReadySeconds: 10
   selector:
     matchLabels: {{- $labels | nindent 6 }}
-  template:
-    metadata:
-      labels: {{ include "stepdown.labels" (list . (fromYaml $labels) $zookeeper.podLabels) }}
-      {{- with $zookeeper.podAnnotations }}
-      annotations: {{ toJson . }}
-      {{- end }}
-    spec:
-      terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext: {{- include "stepdown.podSecurity" . | nindent 8 }}
-      {{- include "stepdown.placement" (dict "replicas" 3 "values" $zookeeper "labels" $labels "root" .) | nindent 6 }}
-      containers:
-        - name: zookeeper
-          image: {{ quote $zookeeper.image }}
-          command: [/bin/bash, -euc, {{ .Files.Get "scripts/run-zookeeper" | quote }}]
-          env:
-            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
-          ports:
-            - {name: client, containerPort: 2181}
-          {{- /* A RollingUpdate deletes a pod even while another is down, and server-side apply cannot change it to OnDelete. */}}
-          lifecycle: {preStop: {exec: {command: [/bin/bash, -uc, {{ .Files.Get "scripts/await-quorum" | quote }}]}}}
-          readinessProbe:  # a member of the quorum: the disruption budget counts ready pods
-            exec:
-              command: [/bin/bash, -c, "exec 3<>/dev/tcp/127.0.0.1/2181 && echo srvr >&3 && grep -Eq '^Mode: (leader|follower)' <&3"]
-            initialDelaySeconds: 30  # no other server may stop while DNS caches have this one's previous address
-            periodSeconds: 5
-            timeoutSeconds: 5
-          securityContext: {{ include "stepdown.containerSecurity" . }}
-          resources: {{ toJson $zookeeper.resources }}
-          volumeMounts:
-            - {name: config, mountPath: /etc/stepdown-zookeeper, readOnly: true}
-            - {name: data, mountPath: /var/lib/zookeeper}
-      volumes:
-        - {name: config, configMap: {name: stepdown-zookeeper}}
+  template: {{- $pod | nindent 4 }}
   volumeClaimTemplates: {{- include "stepdown.claim" $zookeeper.storage | nindent 4 }}
 ---
 apiVersion: policy/v1
@@ -127,6 +94,52 @@ spec:
     - from: [{podSelector: {matchLabels: {app.kubernetes.io/name: stepdown}}}]
       ports: [{port: 2181}]
     - from: [{podSelector: {matchLabels: {{ fromYaml $labels | toJson }}}}]
-      ports: [{port: 2181}, {port: 2888}, {port: 3888}]
+      ports: [{port: 2888}, {port: 3888}]
 {{- end }}
+{{- end }}
+
+{{- /* "true" if the pod with that number is ready and not being deleted, or else empty. */}}
+{{- define "stepdown.zookeeperVotes" }}
+{{- $pod := lookup "v1" "Pod" (first .).Release.Namespace (printf "stepdown-zookeeper-%d" (last .)) }}
+{{- range dig "status" "conditions" list $pod }}
+{{- if and (eq .type "Ready") (eq .status "True") (not $pod.metadata.deletionTimestamp) }}true{{ end }}
+{{- end }}
+{{- end }}
+
+{{- define "stepdown.zookeeperPod" }}
+{{- $labels := "app.kubernetes.io/name: stepdown-zookeeper" }}
+{{- $zookeeper := .Values.zookeeper -}}
+metadata:
+  labels: {{ include "stepdown.labels" (list . (fromYaml $labels) $zookeeper.podLabels) }}
+  {{- with $zookeeper.podAnnotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
+spec:
+  automountServiceAccountToken: false
+  enableServiceLinks: false
+  securityContext: {{- include "stepdown.podSecurity" . | nindent 4 }}
+  {{- include "stepdown.placement" (dict "replicas" 3 "values" $zookeeper "labels" $labels "root" .) | nindent 2 }}
+  containers:
+    - name: zookeeper
+      image: {{ quote $zookeeper.image }}
+      command: [/bin/bash, -euc, {{ .Files.Get "scripts/run-zookeeper" | quote }}]
+      env:
+        - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+        - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+      ports:
+        - {name: client, containerPort: 2181}
+      readinessProbe:  # a member of the quorum: the disruption budget counts ready pods
+        exec:
+          {{- /* A timeout kills only the first process. A grep that outlived it would keep a hung server ready. */}}
+          command: [/bin/bash, -c, "exec 3<>/dev/tcp/127.0.0.1/2181 && echo srvr >&3 && exec grep -Eq '^Mode: (leader|follower)' <&3"]
+        initialDelaySeconds: 30  # no other server may stop while DNS caches have this one's previous address
+        periodSeconds: 5
+        timeoutSeconds: 5
+      securityContext: {{ include "stepdown.containerSecurity" . }}
+      resources: {{ toJson $zookeeper.resources }}
+      volumeMounts:
+        - {name: config, mountPath: /etc/stepdown-zookeeper, readOnly: true}
+        - {name: data, mountPath: /var/lib/zookeeper}
+  volumes:
+    - {name: config, configMap: {name: stepdown-zookeeper}}
 {{- end }}
