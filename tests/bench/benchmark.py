@@ -2,7 +2,7 @@
 
 from confluent_kafka.admin import AdminClient, NewTopic
 
-import cluster as c
+from new_topics import wait_until_created
 
 
 class Benchmark:
@@ -22,5 +22,4 @@ class Benchmark:
     def create(self, topic, assignment):
         new = NewTopic(topic, len(assignment), replica_assignment=assignment, config={"min.insync.replicas": "2"})
         self.admin.create_topics([new])[topic].result()
-        c.wait_for(f"every broker has created {topic}", lambda: all(
-            len(list((b.dir / "data").glob(f"{topic}-*"))) == len(assignment) for b in self.cluster.brokers))
+        wait_until_created(self.cluster, topic, len(assignment))

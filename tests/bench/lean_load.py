@@ -3,6 +3,7 @@
 import itertools
 
 import cluster as c
+import new_topics
 from kraft_cluster import output_of
 
 PRODUCER_IDS = itertools.count(10**12)  # far above those that a cluster assigns
@@ -11,12 +12,7 @@ PRODUCER_IDS = itertools.count(10**12)  # far above those that a cluster assigns
 def create(cluster: c.Cluster, topic: str, leaders: list[int]) -> None:
     """Each partition has a replica on all three brokers."""
     assignment = ",".join(":".join(str(1 + (leader - 1 + i) % 3) for i in range(3)) for leader in leaders)
-    r = cluster.client("topics", "create", topic, "--replica-assignment-list", assignment,
-                       "--config", "min.insync.replicas=2", "--bootstrap-server", cluster.bootstrap)
-    if r.returncode != 0:
-        raise c.ClusterError(r.stderr)
-    c.wait_for(f"every broker has created {topic}", lambda: all(
-        len(list((b.dir / "data").glob(f"{topic}-*"))) == len(leaders) for b in cluster.brokers))
+    new_topics.create(cluster, topic, len(leaders), "--replica-assignment-list", assignment)
 
 
 def produce(build: object, topic: str, targets: list[str], **options: object) -> dict[str, float]:
