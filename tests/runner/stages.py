@@ -273,14 +273,14 @@ def first_drains():
 def by_tier(job, least):
     """One job for each tier among the tests of @job. None comes before the tier @least."""
     if RUN_UNITTEST not in job.command:
-        return [replace(job, tier=max(job.tier, least, key=TIERS.index))]
+        return [replace(job, tier=least)]
     file, *arguments = job.command[job.command.index(RUN_UNITTEST) + 1:]
     chosen = [word for word in arguments if not word.startswith("--")]
     names = chosen + [name for name in tiers.declared(ROOT / file) if f"--without={name}" not in arguments
                       and (not chosen or name.partition(".")[0] in chosen)]
     found = sorted({tiers.tier_of(ROOT / file, name) for name in names}, key=TIERS.index)
     return [with_arguments(job, [f"--tier={tier}"] if len(found) > 1 else [],
-                           tier=max(job.tier, tier, least, key=TIERS.index),
+                           tier=max(tier, least, key=TIERS.index),
                            name=job.name if tier == found[0] or tier == "release" else f"{job.name}-{tier}")
             for tier in found]
 
