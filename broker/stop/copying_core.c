@@ -11,7 +11,5 @@ bool copying_keeps_pace(const struct copying_pace *p, int64_t age_ms)
          * whether it grows. So only the queue of producers with acks=all excuses a late follower. */
         bool is_bounded = p->backlog.queued > p->backlog.unprotected * QUEUED_PER_UNPROTECTED;
 
-        /* A follower that producers outrun for good has no backlog whenever it rejoins the ISR, and a stop
-         * that waits would meet that moment. */
-        return age_ms <= COPYING_PACE_LIMIT_MS && !has_stopped && is_bounded && !p->may_relapse;
+        return age_ms <= COPYING_PACE_LIMIT_MS && !has_stopped && is_bounded;
 }

@@ -6,8 +6,8 @@
  *
  * Producers with acks=all that fill a link leave a constant backlog, so a follower that keeps pace with them
  * has longer to reach the mark, provided that its leader keeps it in the ISR. Apache Kafka does not, so its
- * driver never measures a pace. A follower has no more time if it has stopped, if it lacks much of what other
- * producers have written, or if it has just been removed from an ISR. */
+ * driver never measures a pace. A follower that has stopped has no more time, and neither has one that lacks
+ * much of what other producers have written. */
 #pragma once
 
 #include "base/util.h"
@@ -47,7 +47,6 @@ struct copying_backlog {
 struct copying_pace {
         int64_t copied; /* records, between two readings */
         struct copying_backlog backlog;
-        bool may_relapse; /* its lag has cost it a place in an ISR, and it has not been back for long */
 };
 
 /* Whether the follower may still reach a mark that is @age_ms old, although it has missed the usual limit.

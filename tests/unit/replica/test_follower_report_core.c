@@ -15,6 +15,7 @@ enum { FLOODED, OTHER, N_PARTITIONS };
 /* Broker 1 leads both partitions, and broker 2 follows. */
 static struct {
         struct leader leader;
+        struct write_window window;
         struct uncommitted uncommitted;
 } partitions[N_PARTITIONS];
 static const int32_t both[] = {1, 2};
@@ -35,6 +36,7 @@ static int set_up(void **state)
         (void)state;
         now_ms = 0;
         for (int p = 0; p < N_PARTITIONS; p++) {
+                partitions[p].window = (struct write_window){0};
                 partitions[p].uncommitted = (struct uncommitted){0};
                 assert_int_equal(leader_begin(&partitions[p].leader, &start, &e), 0);
         }
@@ -103,7 +105,7 @@ static bool is_behind(int64_t roll_call)
         for (enum tally_pass pass = 0; pass < N_TALLY_PASSES; pass++)
                 for (int p = 0; p < N_PARTITIONS; p++)
                         assert_int_equal(follower_tally_add(&t, pass, &(struct uuid){0}, p,
-                                                            &partitions[p].leader,
+                                                            &partitions[p].leader, &partitions[p].window,
                                                             &partitions[p].uncommitted),
                                          0);
         return t.behind.len > 0;
@@ -140,7 +142,7 @@ static void a_large_backlog_with_acks_1_in_one_partition_ends_the_extra_time(voi
         assert_false(gets_more_time(1));
 }
 
-static void a_follower_that_has_left_an_isr_must_stay_in_it_for_a_lag_period(void **state)
+static void on_full_links_a_follower_that_has_lagged_must_stay_in_the_isr_for_a_lag_period(void **state)
 {
         (void)state;
         write_records(OTHER, 2, 100, false);
@@ -148,9 +150,12 @@ static void a_follower_that_has_left_an_isr_must_stay_in_it_for_a_lag_period(voi
         assert_int_equal(leader_isr_size(&partitions[OTHER].leader), 1);
         pass_time_lacking(LAG_MS - 5000, 0);
         assert_int_equal(leader_isr_size(&partitions[OTHER].leader), 2);
-        assert_false(gets_more_time(0));
+        assert_false(is_behind(now_ms));
+        write_window_on_saturation(&partitions[FLOODED].window, now_ms);
+        assert_true(is_behind(now_ms));
         pass_time_lacking(5000, 0);
-        assert_true(gets_more_time(0));
+        write_window_on_saturation(&partitions[FLOODED].window, now_ms);
+        assert_false(is_behind(now_ms));
 }
 
 #define T(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -160,7 +165,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 T(many_small_records_with_acks_1_may_await_their_turn),
                 T(a_large_backlog_with_acks_1_in_one_partition_ends_the_extra_time),
-                T(a_follower_that_has_left_an_isr_must_stay_in_it_for_a_lag_period),
+                T(on_full_links_a_follower_that_has_lagged_must_stay_in_the_isr_for_a_lag_period),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
