@@ -101,6 +101,8 @@ class FromChart07(SecuredCase):
         self.shell(WITH_HELM.replace("manifests/", "previous/manifests/"))
         self.wait_ready(self.namespace, 6)
         self.add_application()
+        self.assertCountEqual(self.shell(*commands("Upgrade with the chart")).stdout.split()[2::3],
+                              ["leader", "follower", "follower"])
         before = self.uids()
         with self.writing():
             self.save_values(image=COMMON["image"])

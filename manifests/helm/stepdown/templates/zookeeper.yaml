@@ -6,11 +6,17 @@
 {{- /* A RollingUpdate deletes the last pod even while another is down, and server-side apply cannot change it to OnDelete. */}}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace "stepdown-zookeeper" }}
 {{- $restarts := and (eq (dig "spec" "updateStrategy" "type" "" $live) "RollingUpdate") (ne (dig "metadata" "annotations" "stepdown/pod" "" $live) (sha256sum $pod)) }}
-{{- if and $restarts (include "stepdown.zookeeperVotes" (list . 2)) }}
-{{- range until 2 }}
-{{- if not (include "stepdown.zookeeperVotes" (list $ .)) }}
-{{- fail (printf "stepdown-zookeeper-%d is not ready, so ZooKeeper would lose its quorum when this upgrade restarts stepdown-zookeeper-2: wait until it is ready, or see \"Change ZooKeeper while a server is down\" in docs/operating/kubernetes-upgrades.md" .) }}
+{{- $ready := list }}
+{{- range $i := until 3 }}
+{{- $server := lookup "v1" "Pod" $.Release.Namespace (printf "stepdown-zookeeper-%d" $i) }}
+{{- range dig "status" "conditions" list $server }}
+{{- if and (eq .type "Ready") (eq .status "True") (not $server.metadata.deletionTimestamp) }}{{ $ready = append $ready $i }}{{ end }}
 {{- end }}
+{{- end }}
+{{- /* One ready pod proves that there is a quorum to lose. */}}
+{{- range until 2 }}
+{{- if and $restarts $ready (not (has . $ready)) }}
+{{- fail (printf "stepdown-zookeeper-%d is not ready, so ZooKeeper would lose its quorum when this upgrade restarts stepdown-zookeeper-2: wait until it is ready, or see \"Change ZooKeeper while a server is down\" in docs/operating/kubernetes-upgrades.md" .) }}
 {{- end }}
 {{- end }}
 apiVersion: v1
@@ -61,7 +67,7 @@ spec:
   serviceName: stepdown-zookeeper
   replicas: 3
   podManagementPolicy: Parallel  # no server is ready without a quorum
-  minReadySeconds: 10
+  {{- /* With minReadySeconds, a node drain could evict one server while Kubernetes waits to replace another. */}}
   selector:
     matchLabels: {{- $labels | nindent 6 }}
   template: {{- $pod | nindent 4 }}
@@ -95,14 +101,6 @@ spec:
       ports: [{port: 2181}]
     - from: [{podSelector: {matchLabels: {{ fromYaml $labels | toJson }}}}]
       ports: [{port: 2888}, {port: 3888}]
-{{- end }}
-{{- end }}
-
-{{- /* "true" if the pod with that number is ready and not being deleted, or else empty. */}}
-{{- define "stepdown.zookeeperVotes" }}
-{{- $pod := lookup "v1" "Pod" (first .).Release.Namespace (printf "stepdown-zookeeper-%d" (last .)) }}
-{{- range dig "status" "conditions" list $pod }}
-{{- if and (eq .type "Ready") (eq .status "True") (not $pod.metadata.deletionTimestamp) }}true{{ end }}
 {{- end }}
 {{- end }}
 
