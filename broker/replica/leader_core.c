@@ -326,7 +326,9 @@ static void remove_stuck(struct leader *l, int64_t now_ms, struct leader_effects
                 return;
         for (struct leader_replica *r = l->replicas; r < l->replicas + l->n_replicas; r++) {
                 r->in_proposal = r->in_isr && !is_stuck(l, r, now_ms);
-                if (r->in_isr && !r->in_proposal)
+                /* One that has just joined at the high watermark, and has never caught up, has lost no
+                 * ground. */
+                if (r->in_isr && !r->in_proposal && r->last_caught_up_ms >= 0)
                         r->relapse_until_ms = now_ms + l->lag_max_ms;
         }
         propose(l, ret);

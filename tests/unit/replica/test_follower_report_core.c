@@ -55,6 +55,7 @@ static void accept_proposal(struct leader *l, const struct leader_effects *e)
 {
         const struct leader_isr_result result = {.proposal = l->proposal,
                                                  .error = KAFKA_NONE,
+                                                 .leader_epoch = l->epoch,
                                                  .partition_epoch = l->partition_epoch + 1,
                                                  .isr = both,
                                                  .n_isr = l->replicas[1].in_proposal ? 2 : 1,
@@ -158,6 +159,34 @@ static void on_full_links_a_follower_that_has_lagged_must_stay_in_the_isr_for_a_
         assert_false(is_behind(now_ms));
 }
 
+static void a_restarted_follower_that_joins_too_early_has_not_lagged(void **state)
+{
+        struct leader *l = &partitions[OTHER].leader;
+        const struct leader_start without_it = {.self = 1,
+                                                .epoch = 1,
+                                                .was_leader = true,
+                                                .min_isr = 2,
+                                                .replicas = both,
+                                                .n_replicas = 2,
+                                                .isr = both,
+                                                .n_isr = 1,
+                                                .lag_max_ms = LAG_MS,
+                                                .may_commit = true};
+        struct leader_effects e;
+
+        (void)state;
+        assert_int_equal(leader_begin(l, &without_it, &e), 0);
+        write_records(OTHER, 2, 100, false);
+        fetch_lacking(OTHER, 1);
+        assert_int_equal(leader_isr_size(l), 2);
+        pass_time_lacking(1000, 1);
+        assert_int_equal(leader_isr_size(l), 1);
+        pass_time_lacking(1000, 0);
+        write_window_on_saturation(&partitions[FLOODED].window, now_ms);
+        assert_int_equal(leader_isr_size(l), 2);
+        assert_false(is_behind(now_ms));
+}
+
 #define T(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -165,6 +194,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 T(many_small_records_with_acks_1_may_await_their_turn),
                 T(a_large_backlog_with_acks_1_in_one_partition_ends_the_extra_time),
+                T(a_restarted_follower_that_joins_too_early_has_not_lagged),
                 T(on_full_links_a_follower_that_has_lagged_must_stay_in_the_isr_for_a_lag_period),
         };
 
