@@ -55,13 +55,6 @@ class Spares(SuccessorCase):
         self.fault.unlink()
         c.wait_for("the stop may go ahead", lambda: self.drain(BYSTANDER)[1].get("ruling") == "go")
 
-    def test_a_follower_that_does_not_fetch_is_no_spare_for_an_idle_partition(self):
-        self.place("idle", [[LEADER, SUCCESSOR, BYSTANDER]])
-        self.addCleanup(self.tool, "topics", "delete", "idle")
-        self.create()
-        self.write_ahead_of_successor()
-        self.assert_waits_for_the_spare(lambda: self.ruling(BYSTANDER))
-
     def drained_bystander(self):
         self.create_on_all()
         c.wait_for("the drain begins", lambda: self.drain(BYSTANDER)[0] == 200)

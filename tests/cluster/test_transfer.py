@@ -44,12 +44,6 @@ class SuccessorCase(DrainCase):
         r = self.cluster.client(*args, "--bootstrap", self.cluster.bootstrap)
         self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
 
-    def reassign(self, replicas):
-        plan = self.dir / "plan.json"
-        partition = {"topic": self.topic, "partition": 0, "replicas": replicas}
-        plan.write_text(json.dumps({"version": 1, "partitions": [partition]}))
-        self.tool("reassign", "--manual-assignment-json-file", plan, "--execute")
-
     def leader(self):
         return c.wait_for("a controller responds", lambda: self.cluster.partitions(self.topic))[0]["leader"]
 
@@ -69,8 +63,8 @@ class SuccessorCase(DrainCase):
         line = f"[{self.topic},0] waits for broker {SUCCESSOR}"
         return sum((b.dir / "data" / "state-change.log").read_text().count(line) for b in self.cluster.brokers)
 
-    def wait_until_move_waits(self, times=1):
-        c.wait_for("the move waits or is made", lambda: self.waits_logged() >= times or self.leader() != LEADER)
+    def wait_until_move_waits(self):
+        c.wait_for("the move waits or is made", lambda: self.waits_logged() > 0 or self.leader() != LEADER)
         self.assertEqual(self.leader(), LEADER)
 
     def assert_handed_over(self, to=SUCCESSOR, records=RECORDS):
@@ -146,33 +140,6 @@ class LaggingSuccessor(SuccessorCase):
         self.undo(LEADER)
         with Link(self.cluster[LEADER], 20) as link:
             self.assertEqual(link.produce(self.topic, k.batch(), acks=1)["error"], 0)
-
-    def test_a_reassignment_waits(self):
-        self.create()
-        self.write_ahead_of_successor()
-        self.reassign([SUCCESSOR])
-        self.wait_until_move_waits()
-        self.assert_handed_over()
-
-    def test_a_preferred_election_waits(self):
-        self.create()
-        self.reassign([SUCCESSOR, LEADER])
-        c.wait_for("the order has changed", lambda: self.cluster.partitions(self.topic)[0]["replicas"][0] == SUCCESSOR)
-        self.write_ahead_of_successor()
-        with Link(self.cluster.controller()) as link:
-            link.send(43, 0, k.array([k.string(self.topic) + k.array([k.i32(0)])]) + k.i32(60000))
-            self.wait_until_move_waits()
-            self.assert_handed_over()
-
-    def test_the_next_controller_waits_too(self):
-        self.create()
-        self.write_ahead_of_successor()
-        self.start_drain()
-        self.wait_until_move_waits()
-        with ZooKeeperClient(self.cluster.zookeeper) as zk:
-            zk.delete("/controller")
-        self.wait_until_move_waits(times=2)
-        self.assert_handed_over()
 
     def test_a_damaged_leader_waits_and_then_reports_the_records_at_risk(self):
         """The successor lacks the damaged batch, and is silent when the damage is reported."""

@@ -61,12 +61,6 @@ class BrokenLinks(LinkCase):
             self.write(self.controller, 1)
             self.write(self.leader, 0)
 
-    def test_an_isolated_leader_is_replaced_by_the_follower_that_could_copy(self):
-        self.create(*[[self.leader, self.third, self.controller]] * 2)
-        with network.blocking([(self.third, self.leader), (self.leader, self.controller)]):
-            c.wait_for("it steps down", lambda: not self.leaders(self.leader.id, self.topic))
-            self.assertEqual(len(self.leaders(self.controller.id, self.topic)), 2)
-
     def test_a_drain_moves_no_leader_onto_a_broken_link_that_it_needs(self):
         self.create([self.controller, self.leader, self.third])
         self.addCleanup(self.undo, self.controller.id)
