@@ -72,10 +72,6 @@ class AbsentServer(SecuredCase):
         self.upgrade("--no-hooks", zookeeper=cure)
         self.assertEqual(self.servers(), before)
         self.shell(f"pod=stepdown-zookeeper-0\n{replace}")
-        c.wait_for("the last server is starting again", lambda: self.servers()[2] not in (None, before[2])
-                   and self.server(2)["status"].get("phase") == "Running", 120, 1)
-        again = self.upgrade("--dry-run=server", check=False, zookeeper=cure | {"podLabels": {"team": "streams"}})
-        self.assertRegex(again.stderr, "would lose (its|their) quorum")
         self.kubectl("rollout", "status", "statefulset/stepdown-zookeeper", "--timeout=10m")
         self.assertFalse(set(before) & set(self.servers()))
 

@@ -12,13 +12,6 @@
 {{- range dig "status" "conditions" list $server }}
 {{- if and (eq .type "Ready") (eq .status "True") (not $server.metadata.deletionTimestamp) }}{{ $ready = append $ready $i }}{{ end }}
 {{- end }}
-{{- /* If it becomes ready before Helm applies this change, Kubernetes deletes the next pod, and then this one again. */}}
-{{- range dig "status" "containerStatuses" list $server }}
-{{- $started := dig "state" "running" "startedAt" "" . | toDate "2006-01-02T15:04:05Z07:00" }}
-{{- if and $restarts (lt (dig "status" "updatedReplicas" 0 $live | int) 3) (not .restartCount) ($started.After (dateModify "-1m" now)) }}
-{{- fail (printf "Kubernetes is still replacing ZooKeeper's pods, which would lose their quorum with another change now: wait for `kubectl -n %s rollout status statefulset/stepdown-zookeeper`, or for a minute if the new pod stays unready" $.Release.Namespace) }}
-{{- end }}
-{{- end }}
 {{- end }}
 {{- /* One ready pod proves that there is a quorum to lose. */}}
 {{- range until 2 }}
