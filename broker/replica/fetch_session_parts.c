@@ -358,6 +358,10 @@ static void put_back(struct fetch_session *s, struct session_part *sp, bool answ
                 sp->told_start = heard ? part->state.log_start_offset : TOLD_NOTHING;
         }
         pthread_mutex_lock(&s->lock);
+        /* A change during the request must not move it ahead of those that the response had no room for. Its
+         * own fetch moves the high watermark, so a few busy partitions would take every turn. */
+        if (sp->place == PART_DUE)
+                put(s, sp, PART_DUE);
         if (answered && says_something(part))
                 put(s, sp, PART_TOLD);
         else if (sp->place == AT_REST && (!current || part->state.bytes > 0 || !answered))
