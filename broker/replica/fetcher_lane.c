@@ -471,6 +471,7 @@ static void on_partition(struct fetch_entry *e, const struct fetch_response_part
                 (void)purgatory_check(&e->p->fetch_key); /* consumers in this rack */
                 e->has_position = action == FOLLOWER_APPEND && !moves;
                 e->leader_hw = action == FOLLOWER_APPEND ? a->high_watermark : -1;
+                e->unbounded = a->unbounded_backlog;
                 next_step(e, action, moves || e->probing);
                 return;
         }

@@ -34,18 +34,9 @@ static struct copying_pace *pace_of(struct follower_tally *t, int32_t id)
         return &((struct follower_pace *)(void *)t->paces.data)[i].pace;
 }
 
-/* A follower that acks=1 producers outrun for good lacks nothing whenever it rejoins the ISR, and a stop that
- * waits would meet that moment. While the links stay full, only time shows that it keeps up. */
-static bool may_relapse(const struct follower_tally *t, const struct leader_replica *f)
-{
-        return t->is_saturated && t->poll.now_ms < f->relapse_until_ms;
-}
-
 int follower_tally_add(struct follower_tally *t, enum tally_pass pass, const struct uuid *topic_id,
-                       int32_t partition, struct leader *l, const struct write_window *window,
-                       const struct uncommitted *uncommitted)
+                       int32_t partition, struct leader *l, const struct uncommitted *uncommitted)
 {
-        t->is_saturated |= t->poll.now_ms < window->saturated_until_ms;
         for (struct leader_replica *f = l->replicas; f < l->replicas + l->n_replicas; f++) {
                 /* A member of the ISR has reached the high watermark, even if it has not fetched here yet. */
                 const struct copying_ends ends = {.leader = l->leo, .follower = MAX(f->leo, l->hw)};
@@ -61,7 +52,7 @@ int follower_tally_add(struct follower_tally *t, enum tally_pass pass, const str
                 if (pass == TALLY_PACES) {
                         pace->copied += sighting_copied(&f->sighting, ends.follower);
                         uncommitted_add_to(uncommitted, ends.follower, &pace->backlog);
-                } else if (!sighting_update(&f->sighting, &t->poll, ends, pace) && !may_relapse(t, f)) {
+                } else if (!sighting_update(&f->sighting, &t->poll, ends, pace)) {
                         t->complete = MIN(t->complete, f->sighting.passed);
                 } else if (buf_append(&t->behind, &entry, sizeof(entry)) < 0) {
                         return -ENOMEM;

@@ -5,8 +5,8 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "replica/leader_core.h"
 #include "replica/uncommitted_core.h"
-#include "replica/write_window_core.h"
 #include "wire/update_metadata.h"
 
 /* A follower is judged by its pace in all partitions, so that is measured first. */
@@ -15,7 +15,6 @@ enum tally_pass { TALLY_PACES, TALLY_MARKS, N_TALLY_PASSES };
 struct follower_tally {
         struct sighting_poll poll;
         int64_t complete;
-        bool is_saturated; /* the producers of some partition are being held back */
         struct buf paces, behind;
 };
 
@@ -23,8 +22,7 @@ void follower_tally_init(struct follower_tally *t, const struct sighting_poll *p
 void follower_tally_done(struct follower_tally *t);
 /* Updates the sightings in @l. -ENOMEM. */
 int follower_tally_add(struct follower_tally *t, enum tally_pass pass, const struct uuid *topic_id,
-                       int32_t partition, struct leader *l, const struct write_window *window,
-                       const struct uncommitted *uncommitted) must_check;
+                       int32_t partition, struct leader *l, const struct uncommitted *uncommitted) must_check;
 /* The list of the report lives in @a. -ENOMEM. */
 int follower_tally_report(const struct follower_tally *t, struct arena *a, struct follower_report *ret)
         must_check;

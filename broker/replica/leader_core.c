@@ -210,7 +210,6 @@ static void start_replica(struct leader_replica *r, const struct leader_start *s
                 r->broker_epoch = before->broker_epoch;
                 r->sighting = before->sighting;
                 r->lap = before->lap;
-                r->relapse_until_ms = before->relapse_until_ms;
         }
         /* A member gets one full lag period to show itself; others must first catch up (KAFKA-7128). */
         r->last_caught_up_ms = r->in_isr ? s->now_ms : INT64_MIN / 2;
@@ -324,13 +323,8 @@ static void remove_stuck(struct leader *l, int64_t now_ms, struct leader_effects
                 any |= is_stuck(l, &l->replicas[i], now_ms);
         if (!any)
                 return;
-        for (struct leader_replica *r = l->replicas; r < l->replicas + l->n_replicas; r++) {
-                r->in_proposal = r->in_isr && !is_stuck(l, r, now_ms);
-                /* One that has just joined at the high watermark, and has never caught up, has lost no
-                 * ground. */
-                if (r->in_isr && !r->in_proposal && r->last_caught_up_ms >= 0)
-                        r->relapse_until_ms = now_ms + l->lag_max_ms;
-        }
+        for (int32_t i = 0; i < l->n_replicas; i++)
+                l->replicas[i].in_proposal = l->replicas[i].in_isr && !is_stuck(l, &l->replicas[i], now_ms);
         propose(l, ret);
 }
 
@@ -396,8 +390,6 @@ static void update_progress(const struct leader *l, struct leader_replica *r, co
                 r->last_caught_up_ms = MAX(r->last_caught_up_ms, f->now_ms);
         else if (r->last_fetch_leader_leo != LEO_UNKNOWN && f->offset >= r->last_fetch_leader_leo)
                 r->last_caught_up_ms = MAX(r->last_caught_up_ms, r->last_fetch_ms);
-        if (!r->in_isr && f->now_ms < r->relapse_until_ms)
-                r->relapse_until_ms = f->now_ms + l->lag_max_ms;
         r->leo = f->offset;
         r->log_start = f->log_start;
         r->draining = f->draining;

@@ -35,8 +35,6 @@ struct leader_replica { /* the leader itself has one, too */
         int64_t broker_epoch;    /* from its latest fetch, -1 unknown (KIP-903) */
         int64_t proposed_epoch;  /* what that was when the proposal in flight was made */
         int64_t propose_at_ms;   /* refused by the controller, and not proposed again before */
-        /* If it has left the ISR for its lag: when it will have been back for a whole lag period. */
-        int64_t relapse_until_ms;
         struct sighting sighting;
         struct lap lap;
 };

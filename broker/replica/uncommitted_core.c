@@ -28,3 +28,11 @@ void uncommitted_add_to(const struct uncommitted *u, int64_t follower_end, struc
         add_span(&u->older, follower_end, sum);
         add_span(&u->newer, follower_end, sum);
 }
+
+bool uncommitted_is_unbounded(const struct uncommitted *u, int64_t follower_end)
+{
+        struct copying_backlog lacked = {0};
+
+        uncommitted_add_to(u, follower_end, &lacked);
+        return lacked.unprotected > lacked.queued;
+}

@@ -20,3 +20,5 @@ void uncommitted_on_append(struct uncommitted *u, int64_t hw, int64_t end_offset
                            bool is_acks_all);
 /* Adds to @sum what a member of the ISR lacks whose log ends at @follower_end. */
 void uncommitted_add_to(const struct uncommitted *u, int64_t follower_end, struct copying_backlog *sum);
+/* Whether most of what such a follower lacks was written with acks=0 or acks=1, which nothing holds back. */
+bool uncommitted_is_unbounded(const struct uncommitted *u, int64_t follower_end);

@@ -92,6 +92,7 @@ struct fetch_response_partition {
         int32_t preferred_read_replica;                                             /* v11+, default -1 */
         struct wire_bytes records;                                                  /* may be null */
         struct source_report source;                                                /* v12+, Stepdown's */
+        bool unbounded_backlog; /* v12+, Stepdown's: more records follow, mostly written without acks=all */
 };
 
 struct fetch_response_topic {

@@ -191,7 +191,6 @@ static void report_followers(struct broker *b, int64_t roll_call, struct arena *
                                 r = r
                                             ?: follower_tally_add(&t, pass, &world.topic_id, p,
                                                                   &b->replicas[p].m.leader,
-                                                                  &b->replicas[p].m.window,
                                                                   &b->replicas[p].m.uncommitted);
         r = r ?: follower_tally_report(&t, a, ret);
         assert(r == 0);

@@ -6,7 +6,6 @@
 #include <cmocka.h>
 
 #include "replica/follower_report_core.h"
-#include "wire/error.h"
 
 #define LAG_MS INT64_C(30000)
 
@@ -15,7 +14,6 @@ enum { FLOODED, OTHER, N_PARTITIONS };
 /* Broker 1 leads both partitions, and broker 2 follows. */
 static struct {
         struct leader leader;
-        struct write_window window;
         struct uncommitted uncommitted;
 } partitions[N_PARTITIONS];
 static const int32_t both[] = {1, 2};
@@ -36,7 +34,6 @@ static int set_up(void **state)
         (void)state;
         now_ms = 0;
         for (int p = 0; p < N_PARTITIONS; p++) {
-                partitions[p].window = (struct write_window){0};
                 partitions[p].uncommitted = (struct uncommitted){0};
                 assert_int_equal(leader_begin(&partitions[p].leader, &start, &e), 0);
         }
@@ -49,21 +46,6 @@ static int tear_down(void **state)
         for (int p = 0; p < N_PARTITIONS; p++)
                 leader_done(&partitions[p].leader);
         return 0;
-}
-
-static void accept_proposal(struct leader *l, const struct leader_effects *e)
-{
-        const struct leader_isr_result result = {.proposal = l->proposal,
-                                                 .error = KAFKA_NONE,
-                                                 .leader_epoch = l->epoch,
-                                                 .partition_epoch = l->partition_epoch + 1,
-                                                 .isr = both,
-                                                 .n_isr = l->replicas[1].in_proposal ? 2 : 1,
-                                                 .now_ms = now_ms};
-        struct leader_effects ignored;
-
-        if (e->propose)
-                leader_on_isr_result(l, &result, &ignored);
 }
 
 static void write_records(int p, int64_t n, int64_t bytes, bool is_acks_all)
@@ -82,20 +64,6 @@ static void fetch_lacking(int p, int64_t n)
         struct leader_effects e;
 
         assert_int_equal(leader_on_fetch(l, &f, &e), 0);
-        accept_proposal(l, &e);
-}
-
-/* The follower keeps fetching, but never gets the last @n records of OTHER. */
-static void pass_time_lacking(int64_t ms, int64_t n)
-{
-        for (int64_t end_ms = now_ms + ms; now_ms < end_ms; now_ms += 1000) {
-                struct leader_effects e;
-
-                fetch_lacking(FLOODED, 0);
-                fetch_lacking(OTHER, n);
-                leader_on_tick(&partitions[OTHER].leader, now_ms, &e);
-                accept_proposal(&partitions[OTHER].leader, &e);
-        }
 }
 
 static bool is_behind(int64_t roll_call)
@@ -106,7 +74,7 @@ static bool is_behind(int64_t roll_call)
         for (enum tally_pass pass = 0; pass < N_TALLY_PASSES; pass++)
                 for (int p = 0; p < N_PARTITIONS; p++)
                         assert_int_equal(follower_tally_add(&t, pass, &(struct uuid){0}, p,
-                                                            &partitions[p].leader, &partitions[p].window,
+                                                            &partitions[p].leader,
                                                             &partitions[p].uncommitted),
                                          0);
         return t.behind.len > 0;
@@ -143,50 +111,6 @@ static void a_large_backlog_with_acks_1_in_one_partition_ends_the_extra_time(voi
         assert_false(gets_more_time(1));
 }
 
-static void on_full_links_a_follower_that_has_lagged_must_stay_in_the_isr_for_a_lag_period(void **state)
-{
-        (void)state;
-        write_records(OTHER, 2, 100, false);
-        pass_time_lacking(5 * LAG_MS, 1);
-        assert_int_equal(leader_isr_size(&partitions[OTHER].leader), 1);
-        pass_time_lacking(LAG_MS - 5000, 0);
-        assert_int_equal(leader_isr_size(&partitions[OTHER].leader), 2);
-        assert_false(is_behind(now_ms));
-        write_window_on_saturation(&partitions[FLOODED].window, now_ms);
-        assert_true(is_behind(now_ms));
-        pass_time_lacking(5000, 0);
-        write_window_on_saturation(&partitions[FLOODED].window, now_ms);
-        assert_false(is_behind(now_ms));
-}
-
-static void a_restarted_follower_that_joins_too_early_has_not_lagged(void **state)
-{
-        struct leader *l = &partitions[OTHER].leader;
-        const struct leader_start without_it = {.self = 1,
-                                                .epoch = 1,
-                                                .was_leader = true,
-                                                .min_isr = 2,
-                                                .replicas = both,
-                                                .n_replicas = 2,
-                                                .isr = both,
-                                                .n_isr = 1,
-                                                .lag_max_ms = LAG_MS,
-                                                .may_commit = true};
-        struct leader_effects e;
-
-        (void)state;
-        assert_int_equal(leader_begin(l, &without_it, &e), 0);
-        write_records(OTHER, 2, 100, false);
-        fetch_lacking(OTHER, 1);
-        assert_int_equal(leader_isr_size(l), 2);
-        pass_time_lacking(1000, 1);
-        assert_int_equal(leader_isr_size(l), 1);
-        pass_time_lacking(1000, 0);
-        write_window_on_saturation(&partitions[FLOODED].window, now_ms);
-        assert_int_equal(leader_isr_size(l), 2);
-        assert_false(is_behind(now_ms));
-}
-
 #define T(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -194,8 +118,6 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 T(many_small_records_with_acks_1_may_await_their_turn),
                 T(a_large_backlog_with_acks_1_in_one_partition_ends_the_extra_time),
-                T(a_restarted_follower_that_joins_too_early_has_not_lagged),
-                T(on_full_links_a_follower_that_has_lagged_must_stay_in_the_isr_for_a_lag_period),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
