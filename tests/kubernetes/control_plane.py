@@ -173,14 +173,12 @@ class ControlPlane:
     def start_api(self):
         ca = self.dir / "certs" / "apiserver.crt"  # signed by itself, and made at its start
         run("openssl", "genrsa", "-out", self.dir / "certs" / "sa.key", 2048)
-        users = {"admin": "admin", "controllers": "system:kube-controller-manager"}
-        (self.dir / "certs" / "tokens.csv").write_text("".join(f'{name}-token,{user},{name},"system:masters"\n' for name, user in users.items()))
-        for name in users:
-            (self.dir / f"{name}.conf").write_text(json.dumps({
-                "apiVersion": "v1", "kind": "Config", "current-context": "x",
-                "clusters": [{"name": "x", "cluster": {"server": SERVER, "certificate-authority": str(ca)}}],
-                "users": [{"name": "x", "user": {"token": f"{name}-token"}}], "contexts": [{"name": "x", "context": {"cluster": "x", "user": "x"}}],
-            }))
+        (self.dir / "certs" / "tokens.csv").write_text('admin-token,admin,1,"system:masters"\n')
+        (self.dir / "admin.conf").write_text(json.dumps({
+            "apiVersion": "v1", "kind": "Config", "current-context": "x",
+            "clusters": [{"name": "x", "cluster": {"server": SERVER, "certificate-authority": str(ca)}}],
+            "users": [{"name": "x", "user": {"token": "admin-token"}}], "contexts": [{"name": "x", "context": {"cluster": "x", "user": "x"}}],
+        }))
         self.spawn("etcd", "etcd", "--data-dir", self.dir / "etcd", "--unsafe-no-fsync")
         accounts = self.dir / "certs" / "sa.key"
         self.spawn(
@@ -190,7 +188,7 @@ class ControlPlane:
             f"--token-auth-file={self.dir}/certs/tokens.csv", "--authorization-mode=RBAC", "--enable-priority-and-fairness=false",
         )
         c.wait_for("the API server is ready", lambda: self.kubectl("get", "--raw", "/readyz", check=False).returncode == 0, 180, 0.3)
-        self.spawn("controllers", self.bin / "kube-controller-manager", f"--kubeconfig={self.dir}/controllers.conf", "--leader-elect=false", f"--controllers={self.controllers}",
+        self.spawn("controllers", self.bin / "kube-controller-manager", f"--kubeconfig={self.dir}/admin.conf", "--leader-elect=false", f"--controllers={self.controllers}",
                    f"--service-account-private-key-file={accounts}", f"--root-ca-file={ca}", f"--use-service-account-credentials={self.service_accounts}")
         self.spawn("scheduler", self.bin / "kube-scheduler", f"--kubeconfig={self.dir}/admin.conf", "--leader-elect=false",
                    "--kube-api-qps=1000")

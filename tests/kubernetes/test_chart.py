@@ -26,8 +26,8 @@ EVERYTHING = {
 }
 
 
-def template(values, namespace="default", *options):
-    command = ["helm", "template", "x", CHART, "--namespace", namespace, "--values", "-", *options]
+def template(values, namespace="default"):
+    command = ["helm", "template", "x", CHART, "--namespace", namespace, "--values", "-"]
     return subprocess.run(command, input=json.dumps(values), capture_output=True, text=True, check=False)
 
 
@@ -152,18 +152,11 @@ class Chart(unittest.TestCase):
                     self.assertEqual(actual[key], expected[key], key)
 
     def test_two_namespaces_share_no_cluster_wide_name(self):
-        kinds = {"ClusterRole", "ClusterRoleBinding", "ValidatingWebhookConfiguration", "ValidatingAdmissionPolicy",
-                 "ValidatingAdmissionPolicyBinding"}
+        kinds = {"ClusterRole", "ClusterRoleBinding", "ValidatingWebhookConfiguration"}
         a, b = (
             {(d["kind"], d["metadata"]["name"]) for d in self.render(EVERYTHING, n) if d["kind"] in kinds} for n in "ab"
         )
         self.assertEqual(({kind for kind, _ in a}, a & b), (kinds, set()))
-
-    def test_the_admission_policy_is_omitted_where_it_could_not_be_created(self):
-        for values, version, is_there in (({}, "1.30.0-gke.1", True), ({}, "1.29.9", False),
-                                          ({"evictionGate": {"enabled": False}}, "1.34.0", False)):
-            r = template(EVERYTHING | values, "default", "--kube-version", version)
-            self.assertEqual((r.returncode, "ValidatingAdmissionPolicy" in r.stdout), (0, is_there), version)
 
     def test_the_monitor_names_ports_that_exist_and_the_rules_are_unchanged(self):
         documents = self.render(EVERYTHING)

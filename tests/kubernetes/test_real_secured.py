@@ -1,8 +1,6 @@
 """The secured release of docs/operating/kubernetes.md: its rendered manifests, its cold starts, and upgrades to it."""
 
-import contextlib
 import subprocess
-import threading
 import unittest
 
 import cluster as c
@@ -52,6 +50,9 @@ class AbsentServer(SecuredCase):
         return self.kubectl("get", "pods", "-l", "app.kubernetes.io/name=stepdown-zookeeper",
                             "-o", "jsonpath={.items[*].metadata.uid}").stdout.split()
 
+    def strategy(self):
+        return self.plane.get("statefulset", "stepdown-zookeeper", "-n", self.namespace)["spec"]["updateStrategy"]
+
     def replace_a_hung_server(self):
         pod = self.server(1)
         task = pod["status"]["containerStatuses"][0]["containerID"].rpartition("/")[2]
@@ -60,55 +61,24 @@ class AbsentServer(SecuredCase):
         self.kubectl("delete", "pod", "stepdown-zookeeper-1", "--timeout=3m")
         self.wait_ready(self.namespace, 6)
 
-    def strand(self, number, taint):
-        """Leaves a server Pending, and returns the values that would place it."""
-        node = self.server(number)["spec"]["nodeName"]
-        self.kubectl("taint", "node", node, f"{taint}:NoSchedule")
-        self.addCleanup(self.plane.kubectl, "taint", "node", node, f"{taint}-")
-        self.kubectl("delete", "pod", f"stepdown-zookeeper-{number}")
-        c.wait_for("it has no node", lambda: "Unschedulable" in str(self.server(number)["status"]), 120, 1)
-        tolerations = [*self.values["zookeeper"].get("tolerations", []), {"key": taint, "operator": "Exists"}]
-        return self.values["zookeeper"] | {"tolerations": tolerations}
-
-    def place_a_pending_server_with_an_upgrade(self):
-        cure = self.strand(1, "reserved")
-        before = self.servers()
-        self.kubectl("rollout", "restart", "statefulset/stepdown-zookeeper")
-        c.wait_for("Kubernetes reports the wait", lambda: "until stepdown-zookeeper-1 is ready" in self.kubectl(
-            "describe", "statefulset", "stepdown-zookeeper").stdout, 120, 1)
-        self.assertEqual(self.servers(), before)
-        with self.two_servers_ready():
-            self.upgrade(zookeeper=cure)
-        self.assertFalse(set(before) & set(self.servers()))
-
-    def place_a_pending_server_without_the_policy(self):
-        cure = self.strand(0, "spare")
-        before = self.servers()
-        self.upgrade("--no-hooks", evictionGate={"enabled": False})  # it changes no server, so it is accepted
+    def place_a_pending_server_by_the_manual(self):
+        node = self.server(0)["spec"]["nodeName"]
+        cure = self.values["zookeeper"] | {"tolerations": [{"key": "reserved", "operator": "Exists"}]}
+        self.kubectl("taint", "node", node, "reserved:NoSchedule")
+        self.addCleanup(self.plane.kubectl, "taint", "node", node, "reserved-")
+        self.kubectl("delete", "pod", "stepdown-zookeeper-0")
+        c.wait_for("it has no node", lambda: "Unschedulable" in str(self.server(0)["status"]), 120, 1)
+        before, strategy = self.servers(), self.strategy()
+        self.upgrade("--no-hooks")  # it changes no server, so it is accepted
         self.assertIn("stepdown-zookeeper-0 is not ready", self.upgrade(check=False, zookeeper=cure).stderr)
-        pause, replace = commands("Without the admission policy")
+        pause, replace = commands("Change ZooKeeper while a server is down")
         self.shell(pause)
         self.upgrade("--no-hooks", zookeeper=cure)
         self.assertEqual(self.servers(), before)
         self.shell(f"pod=stepdown-zookeeper-0\n{replace}")
         self.kubectl("rollout", "status", "statefulset/stepdown-zookeeper", "--timeout=10m")
         self.assertFalse(set(before) & set(self.servers()))
-
-    @contextlib.contextmanager
-    def two_servers_ready(self):
-        """A new pod is unready for 30 seconds, so one look per second misses no replacement."""
-        def watch():
-            while not is_over.wait(1):
-                counts.append(sum(is_ready(pod) for name, pod in self.pods(self.namespace).items() if "zookeeper" in name))
-
-        counts, is_over = [], threading.Event()
-        (watcher := threading.Thread(target=watch)).start()
-        try:
-            yield
-        finally:
-            is_over.set()
-            watcher.join()
-        self.assertGreaterEqual(min(counts), 2)
+        self.assertEqual(self.strategy(), strategy)
 
     def test_no_other_server_stops_until_it_is_back(self):
         self.shell(WITH_HELM)
@@ -116,8 +86,7 @@ class AbsentServer(SecuredCase):
         self.add_application()
         with self.writing():
             self.replace_a_hung_server()
-            self.place_a_pending_server_with_an_upgrade()
-            self.place_a_pending_server_without_the_policy()
+            self.place_a_pending_server_by_the_manual()
 
 
 class FromChart07(SecuredCase):

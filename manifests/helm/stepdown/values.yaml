@@ -149,7 +149,7 @@ racks:
 events: true
 
 evictionGate:
-  enabled: true  # also creates the admission policy that protects the quorum of the chart's ZooKeeper
+  enabled: true
   # A Secret with tls.crt and tls.key for stepdown-gate.NAMESPACE.svc. If empty, the chart creates a certificate that is
   # valid for ten years, and keeps it in upgrades.
   secretName: ""

@@ -2,6 +2,23 @@
 {{- $labels := "app.kubernetes.io/name: stepdown-zookeeper" }}
 {{- $zookeeper := .Values.zookeeper }}
 {{- $pod := include "stepdown.zookeeperPod" . }}
+
+{{- /* A RollingUpdate deletes the last pod even while another is down, and server-side apply cannot change it to OnDelete. */}}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace "stepdown-zookeeper" }}
+{{- $restarts := and (eq (dig "spec" "updateStrategy" "type" "" $live) "RollingUpdate") (ne (dig "metadata" "annotations" "stepdown/pod" "" $live) (sha256sum $pod)) }}
+{{- $ready := list }}
+{{- range $i := until 3 }}
+{{- $server := lookup "v1" "Pod" $.Release.Namespace (printf "stepdown-zookeeper-%d" $i) }}
+{{- range dig "status" "conditions" list $server }}
+{{- if and (eq .type "Ready") (eq .status "True") (not $server.metadata.deletionTimestamp) }}{{ $ready = append $ready $i }}{{ end }}
+{{- end }}
+{{- end }}
+{{- /* One ready pod proves that there is a quorum to lose. */}}
+{{- range until 2 }}
+{{- if and $restarts $ready (not (has . $ready)) }}
+{{- fail (printf "stepdown-zookeeper-%d is not ready, so ZooKeeper would lose its quorum when this upgrade restarts stepdown-zookeeper-2: wait until it is ready, or see \"Change ZooKeeper while a server is down\" in docs/operating/kubernetes-upgrades.md" .) }}
+{{- end }}
+{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
