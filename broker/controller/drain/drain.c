@@ -341,6 +341,10 @@ static void set_state(struct controller *c, struct drain *d, enum drain_state to
         if (from == to)
                 return;
         d->state = to;
+        /* A follower that has just joined an ISR may be what completes the drain, and no roll call has seen
+         * it. */
+        if (to == DRAIN_DRAINED)
+                d->roll_call = 0;
         d->updated_ms = clock_real_ms();
         drain_history_changed(c, d, (int)from);
         ctl_log_change(c, "Drain %s of broker %d is %s: leaders:%d isr:%d single:%d", d->id, (int)d->b->id,

@@ -67,6 +67,15 @@ static void no_schedule_fails_the_judge(void **state)
         assert_true(runs < 500 || (stops[1] > runs / 10 && stops[0] > runs / 50));
 }
 
+/* Broker 4 joins the ISR behind a lagging follower, which completes the drain of a broker that has SIGTERM.
+ */
+static void an_exit_relies_on_no_follower_that_joined_after_the_roll_call(void **state)
+{
+        (void)state;
+        is_tracing = false;
+        assert_null(schedule_run(980481));
+}
+
 static void a_seed_repeats_exactly(void **state)
 {
         (void)state;
@@ -88,6 +97,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(no_schedule_fails_the_judge),
+                cmocka_unit_test(an_exit_relies_on_no_follower_that_joined_after_the_roll_call),
                 cmocka_unit_test(a_seed_repeats_exactly),
         };
 

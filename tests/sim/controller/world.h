@@ -18,7 +18,7 @@
 
 #define BROKERS_MAX    4
 #define PARTITIONS_MAX 3
-#define LOG_MAX        4096
+#define LOG_MAX        6144 /* three floods at once write 5,000 records */
 #define FAULTS_MAX     3
 #define TOPIC          "t"
 #define SESSION_MS     12000
