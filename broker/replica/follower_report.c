@@ -39,10 +39,12 @@ int follower_report_make(struct replica_manager *m, int64_t roll_call, struct ar
         cleanup_with(follower_tally_done) struct follower_tally t = {0};
         int r;
 
-        follower_tally_init(&t, &(struct sighting_poll){
-                                        .roll_call = roll_call,
+        follower_tally_init(
+                &t,
+                &(struct sighting_poll){.roll_call = roll_call,
                                         .limit_ms = copying_limit_ms(m->options.replica_fetch_wait_max_ms),
-                                        .now_ms = clock_mono_ms()});
+                                        .now_ms = clock_mono_ms()},
+                metadata_cache_find_draining(m->metadata));
         r = add_all(m, &t) ?: follower_tally_report(&t, a, ret);
         if (follower_tally_awaits_fetches(&t)) {
                 atomic_fetch_add(&m->follower_prompts, 1);

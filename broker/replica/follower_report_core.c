@@ -8,9 +8,9 @@ struct follower_pace {
         struct copying_pace pace;
 };
 
-void follower_tally_init(struct follower_tally *t, const struct sighting_poll *poll)
+void follower_tally_init(struct follower_tally *t, const struct sighting_poll *poll, int32_t draining)
 {
-        *t = (struct follower_tally){.poll = *poll, .complete = poll->roll_call};
+        *t = (struct follower_tally){.poll = *poll, .draining = draining, .complete = poll->roll_call};
         buf_init(&t->paces, 0);
         buf_init(&t->behind, 0);
 }
@@ -34,9 +34,28 @@ static struct copying_pace *pace_of(struct follower_tally *t, int32_t id)
         return &((struct follower_pace *)(void *)t->paces.data)[i].pace;
 }
 
+/* Whether enough followers passed the roll call more than a round trip ago. No stop needs the others then,
+ * and they would only delay its verdict. Until a replica is draining, any of them may be the one that stops.
+ */
+static bool has_waited_enough(const struct follower_tally *t, const struct leader *l)
+{
+        int32_t n = 0;
+
+        for (const struct leader_replica *f = l->replicas; f < l->replicas + l->n_replicas; f++) {
+                bool has_passed = f->in_isr && f->sighting.passed >= t->poll.roll_call &&
+                                  t->poll.now_ms - f->sighting.passed_ms > COPYING_ROUND_TRIP_MS;
+
+                n += f->id != l->self && (has_passed || f->id == t->draining);
+        }
+        /* With fewer than two, a successor would be chosen only for having been the first. */
+        return n >= MAX(l->min_isr, 2);
+}
+
 int follower_tally_add(struct follower_tally *t, enum tally_pass pass, const struct uuid *topic_id,
                        int32_t partition, struct leader *l, const struct uncommitted *uncommitted)
 {
+        const bool is_over = has_waited_enough(t, l);
+
         for (struct leader_replica *f = l->replicas; f < l->replicas + l->n_replicas; f++) {
                 /* A member of the ISR has reached the high watermark, even if it has not fetched here yet. */
                 const struct copying_ends ends = {.leader = l->leo, .follower = MAX(f->leo, l->hw)};
@@ -52,7 +71,8 @@ int follower_tally_add(struct follower_tally *t, enum tally_pass pass, const str
                 if (pass == TALLY_PACES) {
                         pace->copied += sighting_copied(&f->sighting, ends.follower);
                         uncommitted_add_to(uncommitted, ends.follower, &pace->backlog);
-                } else if (!sighting_update(&f->sighting, &t->poll, ends, pace)) {
+                } else if (!sighting_update(&f->sighting, &t->poll, ends, pace) &&
+                           (!is_over || f->sighting.passed >= t->poll.roll_call)) {
                         t->complete = MIN(t->complete, f->sighting.passed);
                 } else if (buf_append(&t->behind, &entry, sizeof(entry)) < 0) {
                         return -ENOMEM;

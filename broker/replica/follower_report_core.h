@@ -14,11 +14,13 @@ enum tally_pass { TALLY_PACES, TALLY_MARKS, N_TALLY_PASSES };
 
 struct follower_tally {
         struct sighting_poll poll;
+        int32_t draining;
         int64_t complete;
         struct buf paces, behind;
 };
 
-void follower_tally_init(struct follower_tally *t, const struct sighting_poll *poll);
+/* @draining: any one broker that is, or -1. */
+void follower_tally_init(struct follower_tally *t, const struct sighting_poll *poll, int32_t draining);
 void follower_tally_done(struct follower_tally *t);
 /* Updates the sightings in @l. -ENOMEM. */
 int follower_tally_add(struct follower_tally *t, enum tally_pass pass, const struct uuid *topic_id,

@@ -554,6 +554,18 @@ bool metadata_cache_is_draining(struct metadata_cache *m, int32_t id)
         return metadata_cache_broker(m, id, &b) && b.draining;
 }
 
+int32_t metadata_cache_find_draining(struct metadata_cache *m)
+{
+        int32_t id = -1;
+
+        pthread_rwlock_rdlock(&m->lock);
+        for (int32_t i = 0; i < m->n_brokers; i++)
+                if (m->brokers[i].draining)
+                        id = m->brokers[i].id;
+        pthread_rwlock_unlock(&m->lock);
+        return id;
+}
+
 int32_t metadata_cache_brokers(struct metadata_cache *m, struct metadata_broker *ret, int32_t max)
 {
         int32_t n;

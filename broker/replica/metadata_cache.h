@@ -87,6 +87,7 @@ bool metadata_cache_endpoint(struct metadata_cache *m, int32_t id, const char *l
                              struct wire_str *ret_host, int32_t *ret_port);
 /* Whether the controller has announced a drain of the live broker @id. */
 bool metadata_cache_is_draining(struct metadata_cache *m, int32_t id);
+int32_t metadata_cache_find_draining(struct metadata_cache *m); /* the ID of any such broker, or -1 */
 /* At most @max brokers, ascending by id; returns how many there are. */
 int32_t metadata_cache_brokers(struct metadata_cache *m, struct metadata_broker *ret, int32_t max);
 /* The IDs of the live brokers in @rack that are not draining, in @a. -ENOMEM. */

@@ -33,8 +33,10 @@ bool sighting_update(struct sighting *s, const struct sighting_poll *poll, struc
         if (has_mark && !copying_has_reached(s->mark, s->owes_fetch ? COPYING_UNKNOWN : now.follower))
                 return is_late;
         /* A late follower may lack much that was written since, so it only earns another try. */
-        if (has_mark && !is_late)
+        if (has_mark && !is_late) {
                 s->passed = s->marked;
+                s->passed_ms = poll->now_ms;
+        }
         if (s->passed < poll->roll_call)
                 set_mark(s, poll, now);
         return false;

@@ -182,9 +182,13 @@ static void report_followers(struct broker *b, int64_t roll_call, struct arena *
                              struct follower_report *ret)
 {
         struct follower_tally t;
+        int32_t draining = -1;
         int r = 0;
 
-        follower_tally_init(&t, &(struct sighting_poll){roll_call, copying_limit_ms(0), time_ms});
+        for_each_broker (other)
+                if (b->draining[other->id])
+                        draining = other->id;
+        follower_tally_init(&t, &(struct sighting_poll){roll_call, copying_limit_ms(0), time_ms}, draining);
         for (enum tally_pass pass = 0; pass < N_TALLY_PASSES; pass++)
                 for_each_partition (p)
                         if (b->replicas[p].m.role == ROLE_LEADER)
