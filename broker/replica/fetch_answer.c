@@ -233,7 +233,8 @@ static void fill_partition(struct fetch_op *op, const struct fetch_part *part, c
         out->diverging_epoch.epoch = s->diverging_epoch;
         out->diverging_epoch.end_offset = s->diverging_end_offset;
         out->source = s->source;
-        out->unbounded_backlog = s->unbounded && (s->bytes > (int64_t)part->read_n || s->sealed);
+        if (s->bytes > (int64_t)part->read_n || s->sealed)
+                out->backlog = (int8_t)s->kind;
         out->aborted_transactions.n = -1;
         out->records = (struct wire_bytes){.data = part->read_n == 0 ? empty
                                                    : part->loan      ? NULL

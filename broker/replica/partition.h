@@ -283,7 +283,7 @@ struct partition_fetch_state {
         int64_t bytes;               /* that a read would find */
         bool sealed;                 /* they begin in a segment that no longer grows */
         bool cold;                   /* they are probably not cached, and @bytes is only a lower bound */
-        bool unbounded;              /* a follower's: most of them were written with acks=0 or acks=1 */
+        enum uncommitted_kind kind;  /* of a follower's */
         enum load_state load;        /* of their first ones */
         struct dir_readers *readers; /* that would load them; NULL without any */
         int64_t load_bytes;          /* of records in that load */

@@ -29,10 +29,12 @@ void uncommitted_add_to(const struct uncommitted *u, int64_t follower_end, struc
         add_span(&u->newer, follower_end, sum);
 }
 
-bool uncommitted_is_unbounded(const struct uncommitted *u, int64_t follower_end)
+enum uncommitted_kind uncommitted_kind_at(const struct uncommitted *u, int64_t follower_end)
 {
         struct copying_backlog lacked = {0};
 
         uncommitted_add_to(u, follower_end, &lacked);
-        return lacked.unprotected > lacked.queued;
+        if (copying_is_bounded(lacked))
+                return UNCOMMITTED_BOUNDED;
+        return lacked.unprotected > lacked.queued ? UNCOMMITTED_UNBOUNDED : UNCOMMITTED_UNKNOWN;
 }

@@ -362,7 +362,7 @@ static enum fetch_lane_id lane_of(struct node *n)
         return lane_seen;
 }
 
-static void a_backlog_with_acks_1_has_its_own_connection_until_it_is_copied(void **state)
+static void a_partition_keeps_the_connection_for_backlogs_with_acks_1(void **state)
 {
         struct pair *t = *state;
         struct peer *leader = &t->peers[0], *follower = &t->peers[1];
@@ -389,7 +389,8 @@ static void a_backlog_with_acks_1_has_its_own_connection_until_it_is_copied(void
         hold_answers(leader, false);
         let_go(held);
         await_end(&follower->node, 0, 5, 5);
-        assert_int_equal(lane_of(&follower->node), LANE_LIVE);
+        write_one(&leader->node, 0, -1, KAFKA_NONE);
+        assert_int_equal(lane_of(&follower->node), LANE_UNBOUNDED);
 }
 
 static void a_follower_that_diverged_cuts_its_log(void **state)
@@ -845,7 +846,7 @@ int main(void)
                 TEST(who_wants_many_bytes_at_once_waits_no_longer_than_ever),
                 TEST(an_answer_to_an_earlier_question_cuts_nothing),
                 TEST(fetches_stop_overlapping_once_a_response_repeats_records),
-                TEST(a_backlog_with_acks_1_has_its_own_connection_until_it_is_copied),
+                TEST(a_partition_keeps_the_connection_for_backlogs_with_acks_1),
                 TEST(a_follower_that_diverged_cuts_its_log),
                 TEST(who_cut_its_log_is_caught_up_without_new_records),
                 TEST(who_is_far_behind_does_not_starve_the_others),
