@@ -34,16 +34,16 @@ static struct copying_pace *pace_of(struct follower_tally *t, int32_t id)
         return &((struct follower_pace *)(void *)t->paces.data)[i].pace;
 }
 
-/* Whether enough followers passed the roll call more than a round trip ago. No stop needs the others then,
- * and they would only delay its verdict. Until a replica is draining, any of them may be the one that stops.
- */
+/* Whether enough followers have passed the roll call, and the others have since had the usual limit. No stop
+ * needs those, so extra time for them would only delay its verdict. Until a replica is draining, any of them
+ * may be the one that stops. */
 static bool has_waited_enough(const struct follower_tally *t, const struct leader *l)
 {
         int32_t n = 0;
 
         for (const struct leader_replica *f = l->replicas; f < l->replicas + l->n_replicas; f++) {
                 bool has_passed = f->in_isr && f->sighting.passed >= t->poll.roll_call &&
-                                  t->poll.now_ms - f->sighting.passed_ms > COPYING_ROUND_TRIP_MS;
+                                  t->poll.now_ms - f->sighting.passed_ms > t->poll.limit_ms;
 
                 n += f->id != l->self && (has_passed || f->id == t->draining);
         }

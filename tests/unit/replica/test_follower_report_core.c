@@ -111,7 +111,7 @@ static void a_large_backlog_with_acks_1_in_one_partition_ends_the_extra_time(voi
         assert_false(gets_more_time(1));
 }
 
-/* Whether broker 4, which is still copying a queue after 1.5 seconds, keeps the roll call open. The followers
+/* Whether broker 4, which is still copying a queue after 1.8 seconds, keeps the roll call open. The followers
  * up to @last_quick have passed it. */
 static bool awaits_slow_follower(int32_t min_isr, int32_t last_quick, int32_t draining)
 {
@@ -133,10 +133,10 @@ static bool awaits_slow_follower(int32_t min_isr, int32_t last_quick, int32_t dr
         *u = (struct uncommitted){0};
         assert_int_equal(leader_begin(l, &start, &e), 0);
         write_records(FLOODED, 100, 1000000, true);
-        for (int poll = 0; poll < 3; poll++) {
+        for (int poll = 0; poll < 4; poll++) {
                 cleanup_with(follower_tally_done) struct follower_tally t = {0};
 
-                follower_tally_init(&t, &(struct sighting_poll){1, 1000, now_ms += 750}, draining);
+                follower_tally_init(&t, &(struct sighting_poll){1, 1000, now_ms += 600}, draining);
                 for (enum tally_pass pass = 0; pass < N_TALLY_PASSES; pass++)
                         assert_int_equal(follower_tally_add(&t, pass, &(struct uuid){0}, 0, l, u), 0);
                 is_open = t.complete < 1;
