@@ -304,7 +304,7 @@ static const struct config_row rows[] = {
          .help = "Delay before retrying a partition's failed fetch."},
         {"replica.fetch.max.bytes", CONFIG_INT32, AT(replica_fetch_max_bytes), "1048576", 1024, INT32_MAX,
          .help = "Maximum bytes per partition in a follower fetch. Writes with acks=all wait while 2.5 times "
-                 "this is unreplicated."},
+                 "this is unreplicated. A backlog with acks=0 or acks=1 may get up to half of a response."},
         {"replica.fetch.response.max.bytes", CONFIG_INT32, AT(replica_fetch_response_max_bytes), "4194304",
          1024, INT32_MAX, .help = "Maximum total bytes in a follower fetch; raise it on high-latency links."},
         {"replica.fetch.min.bytes", CONFIG_INT32, AT(replica_fetch_min_bytes), "1", 1, INT32_MAX,

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "log/txn_index.h"
 #include "replica/fetch_allowance.h"
+#include "replica/fetch_share_core.h"
 
 /* While memory for answers is short followers may use this much more: without them nothing is committed. */
 #define FOLLOWER_RESERVE_BYTES ((size_t)64 * 1024 * 1024)
@@ -149,6 +150,53 @@ static void reserve_for_follower(const struct fetch_op *op, bool lease, size_t l
         (void)!buf_reserve(records, MIN(bytes, limit)); /* each read reserves what it needs anyway */
 }
 
+static bool has_unbounded_backlog(const struct fetch_part *part)
+{
+        return part->state.unbounded && part->state.bytes > (int64_t)part->max_bytes;
+}
+
+/* The unbounded backlog whose turn is next, if fetch_share_core.h gives it more than that turn; or NULL. */
+static struct fetch_part *find_favoured(const struct fetch_op *op, size_t limit, size_t *ret_bytes)
+{
+        struct fetch_share share = {0};
+        struct fetch_part *next = NULL;
+
+        for (size_t i = 0; i < op->n_parts; i++) {
+                struct fetch_part *part = op->parts[i];
+                int64_t turn = MIN(part->state.bytes, (int64_t)part->max_bytes);
+
+                if (has_unbounded_backlog(part)) {
+                        share.unbounded += turn;
+                        next = next ?: part;
+                } else {
+                        share.others += turn;
+                }
+        }
+        *ret_bytes = (size_t)fetch_share_ahead(share, (int64_t)limit);
+        return next && *ret_bytes >= next->max_bytes ? next : NULL;
+}
+
+/* The favoured partition does not go first, because only the first may have a batch beyond the limits. */
+static void read_for_follower(struct fetch_op *op, bool lease, size_t limit, struct reading *rd)
+{
+        size_t favoured_bytes, i = 0;
+        struct fetch_part *favoured = find_favoured(op, limit, &favoured_bytes);
+
+        reserve_for_follower(op, lease, limit, &rd->r->records);
+        if (favoured) {
+                size_t max_bytes = favoured->max_bytes;
+
+                while (rd->n == 0 && op->parts[i] != favoured)
+                        read_part(op, op->parts[i++], lease, limit, rd);
+                favoured->max_bytes = favoured_bytes;
+                read_part(op, favoured, lease, limit, rd);
+                favoured->max_bytes = max_bytes;
+        }
+        for (; i < op->n_parts; i++)
+                if (op->parts[i] != favoured)
+                        read_part(op, op->parts[i], lease, limit, rd);
+}
+
 /* The first ration goes to the partitions in the order of the request. The second begins at an arbitrary one
  * of the rest. Otherwise a client that keeps its order would never get those, although its own limit has room
  * for them. */
@@ -156,8 +204,10 @@ static void read_parts(struct fetch_op *op, bool lease, struct reading *rd)
 {
         size_t limit = response_limit(op), served = 0, rest, start;
 
-        if (op->replica_id >= 0)
-                reserve_for_follower(op, lease, limit, &rd->r->records);
+        if (op->replica_id >= 0) {
+                read_for_follower(op, lease, limit, rd);
+                return;
+        }
         rd->copy_limit = MAX(COPY_RATION_BYTES, (size_t)MAX(op->min_bytes, 0));
         while (served < op->n_parts && !has_copied_enough(op, rd))
                 read_part(op, op->parts[served++], lease, limit, rd);
@@ -233,8 +283,6 @@ static void fill_partition(struct fetch_op *op, const struct fetch_part *part, c
         out->diverging_epoch.epoch = s->diverging_epoch;
         out->diverging_epoch.end_offset = s->diverging_end_offset;
         out->source = s->source;
-        if (s->bytes > (int64_t)part->read_n || s->sealed)
-                out->backlog = (int8_t)s->kind;
         out->aborted_transactions.n = -1;
         out->records = (struct wire_bytes){.data = part->read_n == 0 ? empty
                                                    : part->loan      ? NULL

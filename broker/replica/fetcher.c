@@ -73,7 +73,7 @@ static enum fetch_lane_id lane_for(struct fetch_entry *e)
         if (e->has_cut)
                 return e->lane == LANE_LIVE ? LANE_BEHIND : LANE_LIVE;
         if (!fetch_entry_position(e) || e->position.offset >= e->leader_hw)
-                return e->unbounded ? LANE_UNBOUNDED : LANE_LIVE;
+                return LANE_LIVE;
         return fetch_entry_is_throttled(e) ? LANE_THROTTLED : LANE_BEHIND;
 }
 

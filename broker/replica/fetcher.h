@@ -1,12 +1,8 @@
 /* The fetchers of a broker: one for each other broker that leads something this one follows.
  *
- * A fetcher has several lanes, each a connection with its own fetch session (fetcher_lane.c): one for the
+ * A fetcher has two lanes, each a connection with a fetch session of its own (fetcher_lane.c): one for the
  * partitions that are in step with their leader, one for those that have much to catch up with, whose large
- * answers are to delay nobody's acknowledgement.
- *
- * A third lane is for members of the ISR that producers with acks=0 or acks=1 have left behind. In the first
- * lane they would take turns with partitions whose acks=all producers fill any link. They would then leave
- * the ISR, catch up in the second lane, and fall behind again. */
+ * answers are to delay nobody's acknowledgement. */
 #pragma once
 
 #include "replica/partition.h"

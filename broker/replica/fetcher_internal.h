@@ -9,7 +9,7 @@
 
 struct fetcher;
 
-enum fetch_lane_id { LANE_LIVE, LANE_UNBOUNDED, LANE_BEHIND, LANE_THROTTLED, N_FETCH_LANES };
+enum fetch_lane_id { LANE_LIVE, LANE_BEHIND, LANE_THROTTLED, N_FETCH_LANES };
 
 /*     ready ---------> member            ready: the next request of its lane carries its position
  *     ^  ^ <---------- |  |              member: the leader has that, and will say what is new
@@ -27,7 +27,6 @@ struct fetch_entry {         /* one partition followed through one fetcher */
         enum fetch_lane_id lane;
         bool known;       /* the leader's session of its lane has it */
         bool has_cut;     /* its log, by the latest answer: it is to change lanes */
-        bool unbounded;   /* its latest backlog of a known kind was unbounded */
         uint32_t sent_in; /* member: number of the request with its position; earlier answers are older */
         int64_t due_ms;
         /* As of the latest request. Nobody but the fetcher moves a follower's end, so it stands as long as

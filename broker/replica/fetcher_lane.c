@@ -471,9 +471,6 @@ static void on_partition(struct fetch_entry *e, const struct fetch_response_part
                 (void)purgatory_check(&e->p->fetch_key); /* consumers in this rack */
                 e->has_position = action == FOLLOWER_APPEND && !moves;
                 e->leader_hw = action == FOLLOWER_APPEND ? a->high_watermark : -1;
-                /* It keeps its lane between backlogs, because a change can repeat a whole response. */
-                if (a->backlog != UNCOMMITTED_UNKNOWN)
-                        e->unbounded = a->backlog == UNCOMMITTED_UNBOUNDED;
                 next_step(e, action, moves || e->probing);
                 return;
         }

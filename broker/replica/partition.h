@@ -283,7 +283,7 @@ struct partition_fetch_state {
         int64_t bytes;               /* that a read would find */
         bool sealed;                 /* they begin in a segment that no longer grows */
         bool cold;                   /* they are probably not cached, and @bytes is only a lower bound */
-        enum uncommitted_kind kind;  /* of a follower's */
+        bool unbounded;              /* uncommitted_is_unbounded(), for a follower at the high watermark */
         enum load_state load;        /* of their first ones */
         struct dir_readers *readers; /* that would load them; NULL without any */
         int64_t load_bytes;          /* of records in that load */

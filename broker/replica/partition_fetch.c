@@ -215,8 +215,8 @@ static void check_locked(struct partition *p, const struct partition_fetch *f, b
         if (f->offset < bound)
                 count_bytes(p, f->offset, bound, ret);
         ret->sealed = ret->bytes > 0 && partition_log_spans_segments(p->log, f->offset, bound);
-        if (f->replica_id >= 0)
-                ret->kind = uncommitted_kind_at(&p->uncommitted, f->offset);
+        if (f->replica_id >= 0 && f->offset >= p->hw && !ret->throttled)
+                ret->unbounded = uncommitted_is_unbounded(&p->uncommitted, f->offset);
         ret->at_rest = is_at_rest(p, f, ret);
 }
 

@@ -29,12 +29,10 @@ void uncommitted_add_to(const struct uncommitted *u, int64_t follower_end, struc
         add_span(&u->newer, follower_end, sum);
 }
 
-enum uncommitted_kind uncommitted_kind_at(const struct uncommitted *u, int64_t follower_end)
+bool uncommitted_is_unbounded(const struct uncommitted *u, int64_t follower_end)
 {
         struct copying_backlog lacked = {0};
 
         uncommitted_add_to(u, follower_end, &lacked);
-        if (copying_is_bounded(lacked))
-                return UNCOMMITTED_BOUNDED;
-        return lacked.unprotected > lacked.queued ? UNCOMMITTED_UNBOUNDED : UNCOMMITTED_UNKNOWN;
+        return lacked.unprotected > lacked.queued;
 }

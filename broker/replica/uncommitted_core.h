@@ -20,12 +20,5 @@ void uncommitted_on_append(struct uncommitted *u, int64_t hw, int64_t end_offset
                            bool is_acks_all);
 /* Adds to @sum what a member of the ISR lacks whose log ends at @follower_end. */
 void uncommitted_add_to(const struct uncommitted *u, int64_t follower_end, struct copying_backlog *sum);
-
-/* The values are those of a Fetch response. */
-enum uncommitted_kind {
-        UNCOMMITTED_UNKNOWN = 0,   /* also none, or too mixed to tell */
-        UNCOMMITTED_UNBOUNDED = 1, /* mostly written with acks=0 or acks=1, which nothing holds back */
-        UNCOMMITTED_BOUNDED = 2,   /* the queue of producers with acks=all */
-};
-
-enum uncommitted_kind uncommitted_kind_at(const struct uncommitted *u, int64_t follower_end);
+/* Whether most of that was written with acks=0 or acks=1, which nothing holds back. */
+bool uncommitted_is_unbounded(const struct uncommitted *u, int64_t follower_end);

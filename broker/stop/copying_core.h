@@ -42,9 +42,6 @@ struct copying_backlog {
         int64_t unprotected; /* written with acks=0 or acks=1 */
 };
 
-/* Whether nearly all of it was written with acks=all. */
-bool copying_is_bounded(struct copying_backlog b);
-
 /* How one follower is doing. It is a sum over partitions, because a fetch serves them in turns, so that a
  * single one can wait for seconds on a busy link. Begins as {0}. */
 struct copying_pace {

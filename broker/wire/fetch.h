@@ -92,7 +92,6 @@ struct fetch_response_partition {
         int32_t preferred_read_replica;                                             /* v11+, default -1 */
         struct wire_bytes records;                                                  /* may be null */
         struct source_report source;                                                /* v12+, Stepdown's */
-        int8_t backlog; /* v12+, Stepdown's: the enum uncommitted_kind of the records that did not fit */
 };
 
 struct fetch_response_topic {

@@ -19,7 +19,7 @@ def setUpModule():
 
 class FullLink(test_broken_links.LinkCase):
     config = {**PATIENT, "replica.fetch.max.bytes": BATCH_BYTES + 1000,
-              "replica.fetch.response.max.bytes": BATCH_BYTES + 1000}
+              "replica.fetch.response.max.bytes": 4 * (BATCH_BYTES + 1000)}
 
     def send(self, link, partition, acks):
         reply = link.produce(self.topic, k.batch([b"x" * BATCH_BYTES]), acks=acks, partition=partition, timeout_ms=100000)

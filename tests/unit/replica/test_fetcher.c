@@ -346,53 +346,6 @@ static void fetches_stop_overlapping_once_a_response_repeats_records(void **stat
         await_end(follower, 1, 2, 2);
 }
 
-static enum fetch_lane_id lane_seen;
-
-static void see_lane(void *userdata)
-{
-        struct node *n = userdata;
-        cleanup_with(partition_unrefp) struct partition *p = replica_find(n->rm, wire_str(TOPIC), 0);
-
-        lane_seen = p->fetch->lane;
-}
-
-static enum fetch_lane_id lane_of(struct node *n)
-{
-        assert_int_equal(loop_call(n->rm->replication, see_lane, n), 0);
-        return lane_seen;
-}
-
-static void a_partition_keeps_the_connection_for_backlogs_with_acks_1(void **state)
-{
-        struct pair *t = *state;
-        struct peer *leader = &t->peers[0], *follower = &t->peers[1];
-        struct exchange *held = NULL;
-        struct replica_info i = {0};
-
-        peer_stop(follower);
-        follower->node.options.replica_fetch_response_max_bytes = 1; /* one batch */
-        node_start(&follower->node);
-        open_server(follower);
-        assign(t, 0, 1, 1);
-        write_one(&leader->node, 0, -1, KAFKA_NONE);
-        hold_answers(leader, true);
-        for (int n = 0; n < 4; n++)
-                write_one(&leader->node, 0, 1, KAFKA_NONE);
-        /* The first of them may have been read before the others were written. */
-        for (int n = 0; i.end_offset < 3; n++) {
-                if (held)
-                        let_go(held);
-                held = held_answer(leader, n);
-                info(&follower->node, 0, &i);
-        }
-        assert_int_equal(lane_of(&follower->node), LANE_UNBOUNDED);
-        hold_answers(leader, false);
-        let_go(held);
-        await_end(&follower->node, 0, 5, 5);
-        write_one(&leader->node, 0, -1, KAFKA_NONE);
-        assert_int_equal(lane_of(&follower->node), LANE_UNBOUNDED);
-}
-
 static void a_follower_that_diverged_cuts_its_log(void **state)
 {
         struct pair *t = *state;
@@ -846,7 +799,6 @@ int main(void)
                 TEST(who_wants_many_bytes_at_once_waits_no_longer_than_ever),
                 TEST(an_answer_to_an_earlier_question_cuts_nothing),
                 TEST(fetches_stop_overlapping_once_a_response_repeats_records),
-                TEST(a_partition_keeps_the_connection_for_backlogs_with_acks_1),
                 TEST(a_follower_that_diverged_cuts_its_log),
                 TEST(who_cut_its_log_is_caught_up_without_new_records),
                 TEST(who_is_far_behind_does_not_starve_the_others),

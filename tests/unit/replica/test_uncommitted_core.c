@@ -49,19 +49,17 @@ static void each_sum_covers_the_lag_and_at_most_twice_as_much(void **state)
         }
 }
 
-static void a_mixed_backlog_has_no_kind(void **state)
+static void a_backlog_is_unbounded_if_most_of_its_bytes_have_no_acks_all(void **state)
 {
         struct uncommitted u = {0};
 
         (void)state;
         uncommitted_on_append(&u, 50, 60, 1000, true);
-        uncommitted_on_append(&u, 50, 260, 200, false);
-        assert_int_equal(uncommitted_kind_at(&u, 50), UNCOMMITTED_BOUNDED);
-        uncommitted_on_append(&u, 50, 900, 700, false);
-        assert_int_equal(uncommitted_kind_at(&u, 50), UNCOMMITTED_UNKNOWN);
+        uncommitted_on_append(&u, 50, 900, 900, false);
+        assert_false(uncommitted_is_unbounded(&u, 50));
         uncommitted_on_append(&u, 50, 901, 200, false);
-        assert_int_equal(uncommitted_kind_at(&u, 50), UNCOMMITTED_UNBOUNDED);
-        assert_int_equal(uncommitted_kind_at(&u, 901), UNCOMMITTED_UNKNOWN);
+        assert_true(uncommitted_is_unbounded(&u, 50));
+        assert_false(uncommitted_is_unbounded(&u, 901));
 }
 
 int main(void)
@@ -69,7 +67,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_follower_at_the_log_end_lacks_nothing),
                 cmocka_unit_test(each_sum_covers_the_lag_and_at_most_twice_as_much),
-                cmocka_unit_test(a_mixed_backlog_has_no_kind),
+                cmocka_unit_test(a_backlog_is_unbounded_if_most_of_its_bytes_have_no_acks_all),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
