@@ -46,6 +46,7 @@ def comparable(documents):
         elif kind == "StatefulSet":
             metadata.pop("annotations", None)
             pod = d["spec"]["template"]
+            pod["metadata"]["labels"].pop("stepdown/anti-affinity", None)
             for name in ("broker.yaml", "sidecar.yaml"):
                 pod["metadata"]["annotations"].pop(f"stepdown/{name}", None)
             # An overlay may have put a certificate for the pod's name on the admin listener.
@@ -208,13 +209,15 @@ class Chart(unittest.TestCase):
                               "podLabels": {"a": "b", "app.kubernetes.io/name": "x"}}
         for name in ("stepdown", "stepdown-zookeeper"):
             pod = self.pod(values | {"antiAffinity": "required", "zookeeper": values | {"image": "z"}}, name)
-            (rules,) = pod["spec"]["affinity"]["podAntiAffinity"].values()
-            self.assertEqual(rules.pop()["topologyKey"], "kubernetes.io/hostname")
+            rules = pod["spec"]["affinity"]["podAntiAffinity"]
+            (preferred,) = rules.pop("preferredDuringSchedulingIgnoredDuringExecution")
+            for term in (preferred["podAffinityTerm"], rules["requiredDuringSchedulingIgnoredDuringExecution"].pop()):
+                self.assertEqual(term["topologyKey"], "kubernetes.io/hostname")
             (constraint,) = pod["spec"]["topologySpreadConstraints"]
             selector = constraint.pop("labelSelector")["matchLabels"]
             self.assertEqual(({key: pod["spec"][key] for key in placement}, constraint), (placement, spread))
             self.assertEqual(selector["app.kubernetes.io/name"], name)
-            self.assertEqual(pod["metadata"]["labels"], selector | {"a": "b"})
+            self.assertEqual(pod["metadata"]["labels"], selector | {"a": "b", "stepdown/anti-affinity": "required"})
         self.assertEqual(self.pod({"topologySpreadConstraints": []})["spec"]["topologySpreadConstraints"], [])
 
     def test_extra_volumes_and_variables_reach_every_reader_of_the_settings(self):

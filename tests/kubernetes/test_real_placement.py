@@ -21,6 +21,12 @@ SERVERS = [f"stepdown-zookeeper-{i}" for i in range(3)]
 CONTROLLERS = "serviceaccount-controller"  # the test stands in for the StatefulSets' controller
 
 
+def pod_templates(**values):
+    rendered = template({"image": "x", "zookeeper": {"image": "z"}} | values).stdout
+    return {d["metadata"]["name"]: d["spec"]["template"]
+            for d in yaml.safe_load_all(rendered) if d and d["kind"] == "StatefulSet"}
+
+
 class Site:
     """A namespace with nodes of its own. Pods are placed one at a time, so that each case repeats exactly."""
 
@@ -169,9 +175,7 @@ class Placement(unittest.TestCase):
         self.offer(site.add_node(site.zones[drained]))
 
     def run_table(self, choice):
-        rendered = template({"image": "x", "zookeeper": {"image": "z"}, "antiAffinity": choice}).stdout
-        specs = {d["metadata"]["name"]: d["spec"]["template"]
-                 for d in yaml.safe_load_all(rendered) if d and d["kind"] == "StatefulSet"}
+        specs = pod_templates(antiAffinity=choice)
         for nodes, brokers, is_zonal in itertools.product((1, 2, 3, 4), (3, 4, 5, 6), (False, True)):
             with self.subTest(nodes=nodes, brokers=brokers, is_zonal=is_zonal):
                 self.choice, self.site = choice, Site(self.api, specs, is_zonal)
@@ -180,6 +184,17 @@ class Placement(unittest.TestCase):
                 finally:
                     self.api.call("DELETE", f"/api/v1/namespaces/{self.site.name}/pods?gracePeriodSeconds=0")
                     self.api.call("DELETE", f"/api/v1/nodes?labelSelector=site={self.site.name}")
+
+    def test_a_pod_that_may_share_a_node_starts_beside_those_of_the_previous_revision(self):
+        for before, after in (({"minNodes": 3}, {"minNodes": 3, "replicas": 4}),
+                              ({"antiAffinity": "required"}, {"antiAffinity": "preferred"})):
+            site = Site(self.api, pod_templates(**before), is_zonal=False)
+            for zone in "abc":
+                site.add_node(zone)
+            self.assertEqual(len({site.start(f"stepdown-{i}", True) for i in range(3)}), 3)
+            self.assertIsNone(site.start("stepdown-3", False))
+            site.specs = pod_templates(**after)
+            self.assertIsNotNone(site.start("stepdown-3", True))
 
     def test_required_never_shares_a_node_and_never_leaves_a_free_one_unused(self):
         self.run_table("required")

@@ -119,7 +119,7 @@ class FromChart07(SecuredCase):
 
     def test_min_nodes_still_keeps_the_brokers_apart(self):
         _, kinds = self.upgrade_from_07(minNodes=3)
-        self.assertEqual(kinds, ["requiredDuringSchedulingIgnoredDuringExecution"])
+        self.assertIn("requiredDuringSchedulingIgnoredDuringExecution", kinds)
         before = self.uids()
         self.upgrade(antiAffinity="required")
         self.assertEqual(self.uids(), before)

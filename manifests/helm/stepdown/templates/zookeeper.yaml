@@ -106,9 +106,10 @@ spec:
 
 {{- define "stepdown.zookeeperPod" }}
 {{- $labels := "app.kubernetes.io/name: stepdown-zookeeper" }}
-{{- $zookeeper := .Values.zookeeper -}}
+{{- $zookeeper := .Values.zookeeper }}
+{{- $place := dict "replicas" 3 "values" $zookeeper "labels" $labels "root" . -}}
 metadata:
-  labels: {{ include "stepdown.labels" (list . (fromYaml $labels) $zookeeper.podLabels) }}
+  labels: {{ include "stepdown.labels" (list . (fromYaml $labels) (dict "stepdown/anti-affinity" (include "stepdown.antiAffinity" $place)) $zookeeper.podLabels) }}
   {{- with $zookeeper.podAnnotations }}
   annotations: {{ toJson . }}
   {{- end }}
@@ -116,7 +117,7 @@ spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
   securityContext: {{- include "stepdown.podSecurity" . | nindent 4 }}
-  {{- include "stepdown.placement" (dict "replicas" 3 "values" $zookeeper "labels" $labels "root" .) | nindent 2 }}
+  {{- include "stepdown.placement" $place | nindent 2 }}
   containers:
     - name: zookeeper
       image: {{ quote $zookeeper.image }}
