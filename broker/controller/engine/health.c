@@ -3,6 +3,7 @@
 #include "base/slog.h"
 #include "controller/engine/controller_internal.h"
 #include "controller/engine/roll_call.h"
+#include "health/isolation_core.h"
 
 #define REVISIT_MS 1000
 #define TURN_MS    15000 /* long enough to serve one side of a broken link, and to finish a drain */
@@ -46,6 +47,22 @@ static void find_unconfirmed(struct reported_health *r, const struct health_call
 
                 if (!is_confirmed && !was_confirmed)
                         r->unconfirmed.ids[r->unconfirmed.n++] = id;
+        }
+}
+
+/* A broker stops reporting a peer as soon as that one is unregistered, which can precede the election for it.
+ */
+static void keep_links_to_absent_peers(struct reported_health *r, const struct health_call *now,
+                                       const struct health_call *before)
+{
+        const struct reported_health *old = find_report(before, r->id);
+
+        for (int32_t i = 0; old && old->epoch == r->epoch && i < old->report.unreachable.n; i++) {
+                int32_t id = old->report.unreachable.ids[i];
+
+                if (!find_report(now, id) && !health_peers_contain(&old->unconfirmed, id) &&
+                    !health_peers_contain(&r->report.unreachable, id))
+                        health_peers_add(&r->report.unreachable, id);
         }
 }
 
@@ -184,8 +201,10 @@ static void on_health(struct controller *c, struct ctl_call *call, bool active)
                 free(q);
                 return;
         }
-        for (size_t i = 0; i < q->n; i++)
+        for (size_t i = 0; i < q->n; i++) {
+                keep_links_to_absent_peers(&q->reports[i], q, c->health.last);
                 find_unconfirmed(&q->reports[i], q, c->health.last);
+        }
         free(c->health.last);
         c->health.last = q;
         c->health.candidacy = q->candidacy;
