@@ -46,7 +46,6 @@ def comparable(documents):
         elif kind == "StatefulSet":
             metadata.pop("annotations", None)
             pod = d["spec"]["template"]
-            pod["metadata"]["labels"].pop("stepdown/anti-affinity", None)
             for name in ("broker.yaml", "sidecar.yaml"):
                 pod["metadata"]["annotations"].pop(f"stepdown/{name}", None)
             # An overlay may have put a certificate for the pod's name on the admin listener.
@@ -121,11 +120,15 @@ class Chart(unittest.TestCase):
     def test_min_nodes_keeps_its_meaning_unless_anti_affinity_is_set(self):
         required, preferred = (self.templates(antiAffinity=choice) for choice in ("required", "preferred"))
         self.assertTrue(all(a != b for a, b in zip(required, preferred, strict=True)))
-        for values, expected in (({}, preferred), ({"minNodes": 1}, preferred), ({"minNodes": 3}, required),
-                                 ({"minNodes": 3, "replicas": 4}, [preferred[0], required[1]]),
-                                 ({"minNodes": 4, "replicas": 4}, required),
+        for values, expected in (({}, preferred), ({"minNodes": 1}, preferred),
+                                 ({"minNodes": 3, "antiAffinity": "required"}, required),
                                  ({"minNodes": 3, "antiAffinity": "preferred"}, preferred)):
             self.assertEqual(self.templates(**values), expected, values)
+        for nodes, replicas, brokers in ((3, 3, required), (3, 4, preferred), (4, 4, required)):
+            broker, server = self.templates(minNodes=nodes, replicas=replicas)
+            self.assertEqual(list(broker["spec"]["affinity"]["podAntiAffinity"]),
+                             list(brokers[0]["spec"]["affinity"]["podAntiAffinity"]))
+            self.assertEqual(server, required[1])
 
     def test_the_budget_allows_concurrent_stops_only_behind_the_gate(self):
         for gate, budget in ((True, 3), (False, 1)):
@@ -209,15 +212,13 @@ class Chart(unittest.TestCase):
                               "podLabels": {"a": "b", "app.kubernetes.io/name": "x"}}
         for name in ("stepdown", "stepdown-zookeeper"):
             pod = self.pod(values | {"antiAffinity": "required", "zookeeper": values | {"image": "z"}}, name)
-            rules = pod["spec"]["affinity"]["podAntiAffinity"]
-            (preferred,) = rules.pop("preferredDuringSchedulingIgnoredDuringExecution")
-            for term in (preferred["podAffinityTerm"], rules["requiredDuringSchedulingIgnoredDuringExecution"].pop()):
-                self.assertEqual(term["topologyKey"], "kubernetes.io/hostname")
+            (rules,) = pod["spec"]["affinity"]["podAntiAffinity"].values()
+            self.assertEqual(rules.pop()["topologyKey"], "kubernetes.io/hostname")
             (constraint,) = pod["spec"]["topologySpreadConstraints"]
             selector = constraint.pop("labelSelector")["matchLabels"]
             self.assertEqual(({key: pod["spec"][key] for key in placement}, constraint), (placement, spread))
             self.assertEqual(selector["app.kubernetes.io/name"], name)
-            self.assertEqual(pod["metadata"]["labels"], selector | {"a": "b", "stepdown/anti-affinity": "required"})
+            self.assertEqual(pod["metadata"]["labels"], selector | {"a": "b"})
         self.assertEqual(self.pod({"topologySpreadConstraints": []})["spec"]["topologySpreadConstraints"], [])
 
     def test_extra_volumes_and_variables_reach_every_reader_of_the_settings(self):

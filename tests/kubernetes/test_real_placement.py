@@ -185,16 +185,19 @@ class Placement(unittest.TestCase):
                     self.api.call("DELETE", f"/api/v1/namespaces/{self.site.name}/pods?gracePeriodSeconds=0")
                     self.api.call("DELETE", f"/api/v1/nodes?labelSelector=site={self.site.name}")
 
-    def test_a_pod_that_may_share_a_node_starts_beside_those_of_the_previous_revision(self):
-        for before, after in (({"minNodes": 3}, {"minNodes": 3, "replicas": 4}),
-                              ({"antiAffinity": "required"}, {"antiAffinity": "preferred"})):
+    def test_a_fourth_broker_joins_three_running_ones_only_if_its_own_rule_allows_it(self):
+        exceeded = {"minNodes": 2, "replicas": 3}
+        for before, after, may_run in (({"minNodes": 3}, {"minNodes": 3}, True),
+                                       ({}, {"antiAffinity": "required"}, False),
+                                       ({}, {"minNodes": 4}, False),
+                                       (exceeded, {"minNodes": 4}, False),
+                                       (exceeded, {"minNodes": 2, "antiAffinity": "required"}, False)):
             site = Site(self.api, pod_templates(**before), is_zonal=False)
             for zone in "abc":
                 site.add_node(zone)
             self.assertEqual(len({site.start(f"stepdown-{i}", True) for i in range(3)}), 3)
-            self.assertIsNone(site.start("stepdown-3", False))
-            site.specs = pod_templates(**after)
-            self.assertIsNotNone(site.start("stepdown-3", True))
+            site.specs = pod_templates(**after, replicas=4)
+            self.assertEqual(bool(site.start("stepdown-3", may_run)), may_run, (before, after))
 
     def test_required_never_shares_a_node_and_never_leaves_a_free_one_unused(self):
         self.run_table("required")

@@ -119,10 +119,7 @@ class FromChart07(SecuredCase):
 
     def test_min_nodes_still_keeps_the_brokers_apart(self):
         _, kinds = self.upgrade_from_07(minNodes=3)
-        self.assertIn("requiredDuringSchedulingIgnoredDuringExecution", kinds)
-        before = self.uids()
-        self.upgrade(antiAffinity="required")
-        self.assertEqual(self.uids(), before)
+        self.assertEqual(kinds, ["requiredDuringSchedulingIgnoredDuringExecution"])
 
     def test_without_min_nodes_helm_says_how_to_keep_them_apart(self):
         output, _ = self.upgrade_from_07()

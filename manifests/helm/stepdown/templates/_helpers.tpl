@@ -142,19 +142,16 @@ and the `root`. Only minNodes depends on the number of pods, because that is its
 {{- range $spread }}
 {{- $_ := set . "labelSelector" (.labelSelector | default $selector) }}
 {{- end }}
+{{- $mode := include "stepdown.antiAffinity" . }}
 {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
-{{- $terms := dict "preferred" (dict "weight" 100 "podAffinityTerm" $term) }}
-{{- if eq (include "stepdown.antiAffinity" .) "required" }}
-{{- /* A running pod's rule also repels new pods, so those that may share a node could not start before it is replaced. */}}
-{{- $unless := dict "matchExpressions" (list (dict "key" "stepdown/anti-affinity" "operator" "NotIn" "values" (list "preferred"))) }}
-{{- $_ := set $terms "required" (merge (dict "labelSelector" $unless) (deepCopy $term)) }}
+{{- with eq $mode "required" | ternary .exceeded dict }}
+{{- $_ := set $term "labelSelector" (merge (dict "matchExpressions" (list (dict "key" (keys . | first) "operator" "NotIn" "values" (values .)))) $selector) }}
 {{- end }}
-{{- $affinity := .values.affinity | default dict | deepCopy }}
-{{- $_ := set $affinity "podAntiAffinity" ($affinity.podAntiAffinity | default dict) }}
-{{- range $mode, $own := $terms }}
+{{- $term = ternary $term (dict "weight" 100 "podAffinityTerm" $term) (eq $mode "required") }}
 {{- $field := print $mode "DuringSchedulingIgnoredDuringExecution" }}
-{{- $_ := set $affinity.podAntiAffinity $field (append (get $affinity.podAntiAffinity $field | default list) $own) }}
-{{- end -}}
+{{- $affinity := .values.affinity | default dict | deepCopy }}
+{{- $apart := $affinity.podAntiAffinity | default dict }}
+{{- $_ := set $affinity "podAntiAffinity" (set $apart $field (append (get $apart $field | default list) $term)) -}}
 topologySpreadConstraints: {{ toJson $spread }}
 affinity: {{ toJson $affinity }}
 {{- range $key, $value := merge (pick .values "nodeSelector" "tolerations" "priorityClassName") (pick .root.Values "imagePullSecrets") }}

@@ -106,10 +106,9 @@ spec:
 
 {{- define "stepdown.zookeeperPod" }}
 {{- $labels := "app.kubernetes.io/name: stepdown-zookeeper" }}
-{{- $zookeeper := .Values.zookeeper }}
-{{- $place := dict "replicas" 3 "values" $zookeeper "labels" $labels "root" . -}}
+{{- $zookeeper := .Values.zookeeper -}}
 metadata:
-  labels: {{ include "stepdown.labels" (list . (fromYaml $labels) (dict "stepdown/anti-affinity" (include "stepdown.antiAffinity" $place)) $zookeeper.podLabels) }}
+  labels: {{ include "stepdown.labels" (list . (fromYaml $labels) $zookeeper.podLabels) }}
   {{- with $zookeeper.podAnnotations }}
   annotations: {{ toJson . }}
   {{- end }}
@@ -117,7 +116,7 @@ spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
   securityContext: {{- include "stepdown.podSecurity" . | nindent 4 }}
-  {{- include "stepdown.placement" $place | nindent 2 }}
+  {{- include "stepdown.placement" (dict "replicas" 3 "values" $zookeeper "labels" $labels "root" .) | nindent 2 }}
   containers:
     - name: zookeeper
       image: {{ quote $zookeeper.image }}
