@@ -19,10 +19,3 @@ enum isolation {
 
 /* The enum isolation of @self, or -ENOMEM. @members are all registered brokers. */
 int isolation_judge(const struct health_member *members, size_t n, int32_t self) must_check;
-
-/* A full list stays as it is: its broker already has the most broken links. */
-static inline void health_peers_add(struct health_peers *p, int32_t id)
-{
-        if (p->n < HEALTH_PEERS_MAX)
-                p->ids[p->n++] = id;
-}

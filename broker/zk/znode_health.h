@@ -64,6 +64,13 @@ static inline bool health_peers_contain(const struct health_peers *p, int32_t id
         return ids_contain(p->ids, p->n, id);
 }
 
+/* A full list stays as it is: its broker already has the most broken links. */
+static inline void health_peers_add(struct health_peers *p, int32_t id)
+{
+        if (p->n < HEALTH_PEERS_MAX)
+                p->ids[p->n++] = id;
+}
+
 struct health_report {
         struct health_status status;
         struct health_peers unreachable;  /* brokers that do not respond to this one */

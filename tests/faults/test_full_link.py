@@ -17,15 +17,18 @@ def setUpModule():
     test_broken_links.setUpModule()
 
 
-class FullLink(test_broken_links.LinkCase):
-    config = {**PATIENT, "replica.fetch.max.bytes": BATCH_BYTES + 1000,
-              "replica.fetch.response.max.bytes": 4 * (BATCH_BYTES + 1000)}
+def with_batches_per_response(count):
+    room = BATCH_BYTES + 1000
+    return {**PATIENT, "replica.fetch.max.bytes": room, "replica.fetch.response.max.bytes": count * room}
 
+
+class FullLinkCase(test_broken_links.LinkCase):
     def send(self, link, partition, acks):
-        reply = link.produce(self.topic, k.batch([b"x" * BATCH_BYTES]), acks=acks, partition=partition, timeout_ms=100000)
-        self.assertEqual(reply["error"], 0)
+        batch = k.batch([b"x" * BATCH_BYTES])
+        self.assertEqual(link.produce(self.topic, batch, acks=acks, partition=partition, timeout_ms=100000)["error"], 0)
 
-    def test_a_backlog_with_acks_1_does_not_take_turns_with_every_flooded_partition(self):
+    def flooded_per_batch_of_a_burst(self):
+        """How many batches with acks=all the follower copies for each one of a burst with acks=1."""
         def flood(partition):
             with Link(self.leader, 120) as link:
                 while not is_over.is_set():
@@ -47,8 +50,21 @@ class FullLink(test_broken_links.LinkCase):
                 is_over.set()
             for done in floods:
                 done.result()
-        # In turns, every flooded partition would get one batch for each batch of the burst.
-        self.assertLess(meanwhile, BURST_BATCHES * FLOODED // 3)
+        return meanwhile / BURST_BATCHES
+
+
+class Turns(FullLinkCase):
+    config = with_batches_per_response(1)
+
+    def test_no_partition_is_left_out_of_every_response(self):
+        self.assertLess(self.flooded_per_batch_of_a_burst(), 2 * FLOODED)
+
+
+class Share(FullLinkCase):
+    config = with_batches_per_response(4)
+
+    def test_a_backlog_with_acks_1_does_not_take_turns_with_every_flooded_partition(self):
+        self.assertLess(self.flooded_per_batch_of_a_burst(), FLOODED / 3)
 
 
 if __name__ == "__main__":

@@ -3,7 +3,6 @@
 #include "base/slog.h"
 #include "controller/engine/controller_internal.h"
 #include "controller/engine/roll_call.h"
-#include "health/isolation_core.h"
 
 #define REVISIT_MS 1000
 #define TURN_MS    15000 /* long enough to serve one side of a broken link, and to finish a drain */

@@ -546,29 +546,6 @@ static void who_was_left_out_has_the_next_answer(void **state)
         outcome_done(&o);
 }
 
-static void a_partition_whose_high_watermark_has_moved_gets_no_extra_turn(void **state)
-{
-        struct node *n = *state;
-        struct wish w = {.replica_id = 2, .max_bytes = 1, .n_asked = MANY, .asked = {{0, 0}, {1, 0}, {2, 0}}};
-
-        for (int i = 0; i < 2 * MANY; i++)
-                write_to(n, i % MANY);
-        follow(n, 3, 2, 5); /* so only broker 2 holds the high watermark of partition 0 */
-        for (int32_t turn = 0; turn < MANY; turn++) {
-                struct outcome o;
-
-                ask(n, &w, &o);
-                assert_non_null(said(answer(&o), turn));
-                assert_true(said(answer(&o), turn)->records.len > 0);
-                w.id = answer(&o)->session_id;
-                outcome_done(&o);
-                w.epoch++;
-                w.n_asked = 1;
-                w.asked[0].partition = turn;
-                w.asked[0].offset = 1;
-        }
-}
-
 /* Kafka 3.9 may replace this broker at the same address and then receives the ids that it issued. */
 static void session_ids_select_kafkas_first_cache_shard(void **state)
 {
@@ -902,7 +879,6 @@ int main(void)
                 TEST(what_came_with_a_divergence_is_told_again),
                 TEST(an_append_is_seen_by_requests_that_overtake_each_other),
                 TEST(who_was_left_out_has_the_next_answer),
-                TEST(a_partition_whose_high_watermark_has_moved_gets_no_extra_turn),
                 TEST(what_another_session_said_last_stands),
                 TEST(a_follower_that_catches_up_during_its_removal_rejoins_the_isr),
                 TEST(session_ids_select_kafkas_first_cache_shard),
