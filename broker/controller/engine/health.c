@@ -28,40 +28,39 @@ static const struct reported_health *find_report(const struct health_call *all, 
         return NULL;
 }
 
-/* A link stays confirmed until it works again. The peer's report vanishes with its session, which is when an
- * election needs to know which follower was cut off before the others. */
-static void find_unconfirmed(struct reported_health *r, const struct health_call *now,
-                             const struct health_call *before)
+/* Whether both ends had reported the broken link from @r's broker to @peer in the reading @before. */
+static bool was_confirmed(const struct reported_health *r, int32_t peer, const struct health_call *before)
 {
         const struct reported_health *old = find_report(before, r->id);
 
-        r->unconfirmed.n = 0;
-        for (int32_t i = 0; i < r->report.unreachable.n; i++) {
-                int32_t id = r->report.unreachable.ids[i];
-                const struct reported_health *peer = find_report(now, id);
-                bool is_confirmed = peer && health_report_mentions(&peer->report, r->id);
-                bool was_confirmed = old && old->epoch == r->epoch &&
-                                     health_peers_contain(&old->report.unreachable, id) &&
-                                     !health_peers_contain(&old->unconfirmed, id);
-
-                if (!is_confirmed && !was_confirmed)
-                        r->unconfirmed.ids[r->unconfirmed.n++] = id;
-        }
+        return old && old->epoch == r->epoch && health_peers_contain(&old->report.unreachable, peer) &&
+               !health_peers_contain(&old->unconfirmed, peer);
 }
 
-/* A broker stops reporting a peer as soon as that one is unregistered, which can precede the election for it.
- */
-static void keep_links_to_absent_peers(struct reported_health *r, const struct health_call *now,
-                                       const struct health_call *before)
+/* A link stays confirmed until it works again. The peer's report vanishes with its session, which is when an
+ * election needs to know which follower was cut off before the others. */
+static void confirm_links(struct reported_health *r, const struct health_call *now,
+                          const struct health_call *before)
 {
         const struct reported_health *old = find_report(before, r->id);
+        struct health_peers *unreachable = &r->report.unreachable;
 
-        for (int32_t i = 0; old && old->epoch == r->epoch && i < old->report.unreachable.n; i++) {
+        /* A broker stops reporting a peer as soon as that one is unregistered. */
+        for (int32_t i = 0; old && i < old->report.unreachable.n; i++) {
                 int32_t id = old->report.unreachable.ids[i];
 
-                if (!find_report(now, id) && !health_peers_contain(&old->unconfirmed, id) &&
-                    !health_peers_contain(&r->report.unreachable, id))
-                        health_peers_add(&r->report.unreachable, id);
+                if (!find_report(now, id) && was_confirmed(r, id, before) &&
+                    !health_peers_contain(unreachable, id))
+                        health_peers_add(unreachable, id);
+        }
+        r->unconfirmed.n = 0;
+        for (int32_t i = 0; i < unreachable->n; i++) {
+                int32_t id = unreachable->ids[i];
+                const struct reported_health *peer = find_report(now, id);
+                bool is_confirmed = peer && health_report_mentions(&peer->report, r->id);
+
+                if (!is_confirmed && !was_confirmed(r, id, before))
+                        r->unconfirmed.ids[r->unconfirmed.n++] = id;
         }
 }
 
@@ -200,10 +199,8 @@ static void on_health(struct controller *c, struct ctl_call *call, bool active)
                 free(q);
                 return;
         }
-        for (size_t i = 0; i < q->n; i++) {
-                keep_links_to_absent_peers(&q->reports[i], q, c->health.last);
-                find_unconfirmed(&q->reports[i], q, c->health.last);
-        }
+        for (size_t i = 0; i < q->n; i++)
+                confirm_links(&q->reports[i], q, c->health.last);
         free(c->health.last);
         c->health.last = q;
         c->health.candidacy = q->candidacy;
