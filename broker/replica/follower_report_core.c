@@ -54,12 +54,11 @@ static bool has_waited_enough(const struct follower_tally *t, const struct leade
 int follower_tally_add(struct follower_tally *t, enum tally_pass pass, const struct uuid *topic_id,
                        int32_t partition, struct leader *l, const struct uncommitted *uncommitted)
 {
-        const bool is_over = has_waited_enough(t, l);
+        const bool is_over = pass == TALLY_MARKS && has_waited_enough(t, l);
 
         for (struct leader_replica *f = l->replicas; f < l->replicas + l->n_replicas; f++) {
                 /* A member of the ISR has reached the high watermark, even if it has not fetched here yet. */
                 const struct copying_ends ends = {.leader = l->leo, .follower = MAX(f->leo, l->hw)};
-                const struct lagging_follower entry = {*topic_id, partition, f->id};
                 struct copying_pace *pace;
 
                 /* The controller may have accepted a proposal already. */
@@ -74,8 +73,12 @@ int follower_tally_add(struct follower_tally *t, enum tally_pass pass, const str
                 } else if (!sighting_update(&f->sighting, &t->poll, ends, pace) &&
                            (!is_over || f->sighting.passed >= t->poll.roll_call)) {
                         t->complete = MIN(t->complete, f->sighting.passed);
-                } else if (buf_append(&t->behind, &entry, sizeof(entry)) < 0) {
-                        return -ENOMEM;
+                } else {
+                        const struct lagging_follower entry = {*topic_id, partition, f->id,
+                                                               .has_time = !f->sighting.was_late};
+
+                        if (buf_append(&t->behind, &entry, sizeof(entry)) < 0)
+                                return -ENOMEM;
                 }
         }
         return 0;

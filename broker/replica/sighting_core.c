@@ -29,6 +29,7 @@ bool sighting_update(struct sighting *s, const struct sighting_poll *poll, struc
         bool is_late = age_ms > poll->limit_ms && !has_more_time;
 
         assert(poll->roll_call > 0 && s->marked >= s->passed);
+        s->was_late |= has_mark && is_late;
         /* In an idle partition, the last offset of a follower that is cut off still equals the mark. */
         if (has_mark && !copying_has_reached(s->mark, s->owes_fetch ? COPYING_UNKNOWN : now.follower))
                 return is_late;
@@ -36,6 +37,7 @@ bool sighting_update(struct sighting *s, const struct sighting_poll *poll, struc
         if (has_mark && !is_late) {
                 s->passed = s->marked;
                 s->passed_ms = poll->now_ms;
+                s->was_late = false;
         }
         if (s->passed < poll->roll_call)
                 set_mark(s, poll, now);

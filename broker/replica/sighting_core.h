@@ -13,6 +13,7 @@ struct sighting {
         int64_t marked; /* the roll call of the mark; there is none if that is `passed` */
         int64_t mark, marked_ms, passed_ms;
         bool owes_fetch; /* it has not fetched since the mark was set; the leader clears this */
+        bool was_late;   /* it has missed a limit, and passed no roll call since */
         /* The offset and the time from which its pace is measured. A frequent roll call does not renew this
          * with each mark. */
         int64_t base, base_ms;

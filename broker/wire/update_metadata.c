@@ -70,6 +70,7 @@ static const struct wire_field lagging_follower_fields[] = {
         FIELD(lagging_follower, topic_id, UUID, 6, LAST),
         FIELD(lagging_follower, partition, INT32, 6, LAST),
         FIELD(lagging_follower, follower, INT32, 6, LAST),
+        FIELD(lagging_follower, has_time, BOOL, 6, LAST, TAG(7300), IGNORABLE),
 };
 const struct wire_struct lagging_follower_wire = STRUCT_TABLE(lagging_follower);
 

@@ -73,6 +73,7 @@ extern const struct wire_message update_metadata_request_wire;
 struct lagging_follower {
         struct uuid topic_id;
         int32_t partition, follower;
+        bool has_time; /* tagged: it has missed no limit, but its leader no longer waits for it */
 };
 
 /* What a leader has seen of the members of its ISRs. */

@@ -21,9 +21,10 @@ struct call {
 
 /* --- reports --- */
 
-static void note_behind(struct controller *c, struct ctx_partition *p, struct ctx_slot *s)
+static void note_behind(struct controller *c, struct ctx_partition *p, struct ctx_slot *s, bool has_time)
 {
         s->behind = true;
+        s->has_time = has_time;
         roll_call_soon(c);
         /* An isolated broker stays in an ISR only while it copies. */
         if (ctx_slot_is_only_isolated(s) && ctx_in_isr(p, s->broker_id))
@@ -42,7 +43,7 @@ static void presume(struct controller *c, const struct ctx_broker *leader, enum 
                      s++) {
                         s->behind = false;
                         if (what == ALL_BEHIND || (what == ISOLATED_BEHIND && ctx_slot_is_only_isolated(s)))
-                                note_behind(c, p, s);
+                                note_behind(c, p, s, false);
                 }
         }
 }
@@ -66,7 +67,7 @@ void roll_call_on_report(struct controller *c, struct ctx_broker *leader, int64_
                 struct ctx_slot *s = p && p->leader == leader->id ? ctx_slot(p, f->follower) : NULL;
 
                 if (s)
-                        note_behind(c, p, s);
+                        note_behind(c, p, s, f->has_time);
         }
 }
 

@@ -624,6 +624,7 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         .recallable = s->broker->drain && !s->broker->released,
                         .copies = !s->broker->stuck,
                         .behind = s->behind && s->broker_id != p->leader,
+                        .has_time = s->has_time,
                         .unreachable = &s->broker->unreachable,
                         .unconfirmed = &s->broker->unconfirmed,
                         .only_isolated = ctx_slot_is_only_isolated(s),

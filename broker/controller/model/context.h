@@ -85,7 +85,8 @@ struct ctx_slot { /* one replica */
         bool damaged : 1;                /* that answer said that its log lacks records or has corrupt ones */
         bool damage_reported : 1;        /* the same of the answer that is being read */
         bool unverified : 1;             /* it said that the log has not been verified since a crash */
-        bool behind : 1, has_waited : 1; /* as in election_replica */
+        bool behind : 1, has_time : 1;   /* as in election_replica */
+        bool has_waited : 1;             /* likewise */
         bool taken : 1;                  /* its leadership is being returned and is not yet counted */
         bool slow : 1;                   /* it was too slow as the successor of the current move */
         bool bounced : 1;                /* restarted; not yet taken out of the ISR */

@@ -37,6 +37,7 @@ struct election_replica {
         bool recallable; /* draining, but its process stays until its stop is safe */
         bool copies;     /* outside the ISR, it is expected to catch up without a restart */
         bool behind;     /* in the last roll call, its leader did not see it copying */
+        bool has_time;   /* behind only because that roll call ended before its limit */
         bool has_waited; /* its broker's stop has waited for this partition, which still lacks replicas */
         bool stopped;    /* its StopReplica is acknowledged or given up on (R11) */
         bool mute;       /* draining, and will not fetch again: of no use in an ISR */

@@ -111,44 +111,66 @@ static void a_large_backlog_with_acks_1_in_one_partition_ends_the_extra_time(voi
         assert_false(gets_more_time(1));
 }
 
-/* Whether broker 4, which is still copying a queue after 1.8 seconds, keeps the roll call open. The followers
- * up to @last_quick have passed it. */
-static bool awaits_slow_follower(int32_t min_isr, int32_t last_quick, int32_t draining)
+static const int32_t isr_of_four[] = {1, 4, 2, 3};
+
+/* Broker 4 and the followers up to @last_quick are in the ISR, and have a queue of 100 records before them.
+ */
+static void flood_four_replicas(int32_t min_isr, int32_t last_quick)
 {
         static const int32_t four[] = {1, 2, 3, 4};
-        const int32_t isr[] = {1, 4, 2, 3};
         const struct leader_start start = {.self = 1,
                                            .min_isr = min_isr,
                                            .replicas = four,
                                            .n_replicas = 4,
-                                           .isr = isr,
+                                           .isr = isr_of_four,
                                            .n_isr = last_quick + 1,
                                            .lag_max_ms = LAG_MS,
                                            .may_commit = true};
-        struct leader *l = &partitions[FLOODED].leader;
-        struct uncommitted *u = &partitions[FLOODED].uncommitted;
         struct leader_effects e;
-        bool is_open = false;
 
-        *u = (struct uncommitted){0};
-        assert_int_equal(leader_begin(l, &start, &e), 0);
+        partitions[FLOODED].uncommitted = (struct uncommitted){0};
+        assert_int_equal(leader_begin(&partitions[FLOODED].leader, &start, &e), 0);
         write_records(FLOODED, 100, 1000000, true);
-        for (int poll = 0; poll < 4; poll++) {
+}
+
+enum finding { AWAITED, HAS_TIME, LATE };
+
+/* What the last of @n polls, 600 ms apart, reports of broker 4. After each poll, that broker fetches from
+ * @offset, and the followers up to @last_quick from the log end. */
+static enum finding poll_slow_follower(int n, int64_t offset, int32_t last_quick, int32_t draining)
+{
+        struct leader *l = &partitions[FLOODED].leader;
+        enum finding found = AWAITED;
+
+        while (n-- > 0) {
                 cleanup_with(follower_tally_done) struct follower_tally t = {0};
+                struct leader_effects e;
 
                 follower_tally_init(&t, &(struct sighting_poll){1, 1000, now_ms += 600}, draining);
                 for (enum tally_pass pass = 0; pass < N_TALLY_PASSES; pass++)
-                        assert_int_equal(follower_tally_add(&t, pass, &(struct uuid){0}, 0, l, u), 0);
-                is_open = t.complete < 1;
-                assert_true(is_open || t.behind.len > 0);
-                for (int32_t i = 1; i < start.n_isr; i++) {
-                        const struct leader_fetch f = {
-                                .follower_id = isr[i], .offset = isr[i] == 4 ? 10 : 100, .now_ms = now_ms};
+                        assert_int_equal(follower_tally_add(&t, pass, &(struct uuid){0}, 0, l,
+                                                            &partitions[FLOODED].uncommitted),
+                                         0);
+                assert_true((t.complete < 1) != (t.behind.len > 0));
+                found = t.complete < 1                                                 ? AWAITED
+                        : ((struct lagging_follower *)(void *)t.behind.data)->has_time ? HAS_TIME
+                                                                                       : LATE;
+                for (int32_t i = 1; i <= last_quick; i++) {
+                        const struct leader_fetch f = {.follower_id = isr_of_four[i],
+                                                       .offset = isr_of_four[i] == 4 ? offset : l->leo,
+                                                       .now_ms = now_ms};
 
                         assert_int_equal(leader_on_fetch(l, &f, &e), 0);
                 }
         }
-        return is_open;
+        return found;
+}
+
+/* Whether broker 4, which is still copying a queue after 1.8 seconds, keeps the roll call open. */
+static bool awaits_slow_follower(int32_t min_isr, int32_t last_quick, int32_t draining)
+{
+        flood_four_replicas(min_isr, last_quick);
+        return poll_slow_follower(4, 10, last_quick, draining) == AWAITED;
 }
 
 static void only_a_follower_that_a_stop_may_need_is_awaited(void **state)
@@ -163,6 +185,17 @@ static void only_a_follower_that_a_stop_may_need_is_awaited(void **state)
         assert_true(awaits_slow_follower(1, 2, -1));
 }
 
+static void a_follower_that_is_not_awaited_is_late_only_after_its_own_limit(void **state)
+{
+        (void)state;
+        flood_four_replicas(2, 3);
+        assert_int_equal(poll_slow_follower(4, 10, 3, -1), HAS_TIME);
+        assert_int_equal(poll_slow_follower(4, 100, 0, -1), LATE);
+        /* The old mark earns it a new one, but says nothing about the records that were written since. */
+        write_records(FLOODED, 100, 1000000, false);
+        assert_int_equal(poll_slow_follower(2, 100, 3, -1), LATE);
+}
+
 #define T(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -171,6 +204,7 @@ int main(void)
                 T(many_small_records_with_acks_1_may_await_their_turn),
                 T(a_large_backlog_with_acks_1_in_one_partition_ends_the_extra_time),
                 T(only_a_follower_that_a_stop_may_need_is_awaited),
+                T(a_follower_that_is_not_awaited_is_late_only_after_its_own_limit),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
