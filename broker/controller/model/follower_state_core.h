@@ -11,7 +11,7 @@ enum follower_state {
         FOLLOWER_SILENT,   /* its broker is registered, but does not respond */
         FOLLOWER_CUT_OFF,  /* its link to the leader is broken */
         FOLLOWER_LAGGING,  /* the leader did not see it copying in the last roll call */
-        FOLLOWER_DOUBTFUL, /* it cannot reach a leader that may have died, or a roll call did not await it */
+        FOLLOWER_DOUBTFUL, /* it cannot reach the leader, which may have died instead */
         FOLLOWER_COPYING,  /* as far as anybody knows */
 };
 
@@ -31,9 +31,9 @@ static inline enum follower_state follower_progress(const struct election_replic
                 return FOLLOWER_COPYING;
         if (follower_has_broken_link(r, leader))
                 return FOLLOWER_CUT_OFF;
-        if (r->behind && !r->has_time)
+        if (r->behind)
                 return FOLLOWER_LAGGING;
-        return r->behind || election_is_cut_off(r, leader) ? FOLLOWER_DOUBTFUL : FOLLOWER_COPYING;
+        return election_is_cut_off(r, leader) ? FOLLOWER_DOUBTFUL : FOLLOWER_COPYING;
 }
 
 static inline enum follower_state follower_state(const struct election_replica *r, int32_t leader)

@@ -50,11 +50,21 @@ static bool is_acceptable(const struct choice *c, const struct election_replica 
         return false;
 }
 
+/* A follower that a roll call did not await may lack records. That is only a doubt if the transfer can wait
+ * for it, which it cannot after a crash or a SIGTERM. */
+static enum follower_state ranked_state(const struct choice *c, const struct election_replica *r)
+{
+        enum follower_state state = follower_state(r, c->in->leader);
+        bool is_exiting = c->leader && c->leader->draining && !c->leader->recallable;
+        bool can_wait = c->need == MOVE_FOR_DEPARTURE && !is_exiting;
+
+        return state == FOLLOWER_LAGGING && r->has_time && can_wait ? FOLLOWER_DOUBTFUL : state;
+}
+
 static bool is_better(const struct choice *c, const struct election_replica *a,
                       const struct election_replica *b)
 {
-        enum follower_state state_a = follower_state(a, c->in->leader),
-                            state_b = follower_state(b, c->in->leader);
+        enum follower_state state_a = ranked_state(c, a), state_b = ranked_state(c, b);
 
         if (a->sick != b->sick)
                 return b->sick;

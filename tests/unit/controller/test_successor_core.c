@@ -60,10 +60,20 @@ static void a_complete_follower_is_chosen_although_it_is_demoted(void **state)
 static void a_follower_that_was_not_awaited_precedes_only_a_demoted_one(void **state)
 {
         (void)state;
-        first->behind = first->has_time = true;
+        leader->draining = leader->recallable = first->behind = first->has_time = true;
         assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 3);
         third->rank = RANK_DEMOTED;
         assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 1);
+}
+
+static void a_follower_that_was_not_awaited_is_last_after_a_crash_or_a_sigterm(void **state)
+{
+        (void)state;
+        first->behind = first->has_time = true;
+        third->rank = RANK_DEMOTED;
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 3);
+        leader->draining = true;
+        assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 3);
 }
 
 static void among_equal_ranks_a_failover_avoids_the_follower_that_lost_the_leader_first(void **state)
@@ -125,6 +135,8 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup(a_complete_follower_is_chosen_although_it_is_demoted, set_up),
                 cmocka_unit_test_setup(a_follower_that_was_not_awaited_precedes_only_a_demoted_one, set_up),
+                cmocka_unit_test_setup(a_follower_that_was_not_awaited_is_last_after_a_crash_or_a_sigterm,
+                                       set_up),
                 cmocka_unit_test_setup(
                         among_equal_ranks_a_failover_avoids_the_follower_that_lost_the_leader_first, set_up),
                 cmocka_unit_test_setup(a_demotion_waits_for_a_lagging_follower_of_a_better_rank, set_up),
