@@ -124,11 +124,11 @@ class Chart(unittest.TestCase):
                                  ({"minNodes": 3, "antiAffinity": "required"}, required),
                                  ({"minNodes": 3, "antiAffinity": "preferred"}, preferred)):
             self.assertEqual(self.templates(**values), expected, values)
-        for nodes, replicas, brokers in ((3, 3, required), (3, 4, preferred), (4, 4, required)):
-            broker, server = self.templates(minNodes=nodes, replicas=replicas)
-            self.assertEqual(list(broker["spec"]["affinity"]["podAntiAffinity"]),
-                             list(brokers[0]["spec"]["affinity"]["podAntiAffinity"]))
-            self.assertEqual(server, required[1])
+        for nodes, replicas, expected in ((3, 3, [3, 3]), (3, 4, [None, 3]), (4, 4, [4, 4]), (2, 3, [None, None])):
+            pods = [template["spec"] for template in self.templates(minNodes=nodes, replicas=replicas)]
+            self.assertEqual([pod["topologySpreadConstraints"][0].get("minDomains") for pod in pods], expected)
+            self.assertEqual([pod["affinity"] for pod in pods], [pod["spec"]["affinity"] for pod in preferred])
+        self.assertEqual(self.templates(minNodes=3, replicas=4)[0], preferred[0])
 
     def test_the_budget_allows_concurrent_stops_only_behind_the_gate(self):
         for gate, budget in ((True, 3), (False, 1)):

@@ -174,8 +174,8 @@ class Placement(unittest.TestCase):
         self.take_away(drained, {"taints": [{"key": "node.kubernetes.io/unreachable", "effect": "NoSchedule"}]})
         self.offer(site.add_node(site.zones[drained]))
 
-    def run_table(self, choice):
-        specs = pod_templates(antiAffinity=choice)
+    def run_table(self, choice, **values):
+        specs = pod_templates(**values)
         for nodes, brokers, is_zonal in itertools.product((1, 2, 3, 4), (3, 4, 5, 6), (False, True)):
             with self.subTest(nodes=nodes, brokers=brokers, is_zonal=is_zonal):
                 self.choice, self.site = choice, Site(self.api, specs, is_zonal)
@@ -185,25 +185,39 @@ class Placement(unittest.TestCase):
                     self.api.call("DELETE", f"/api/v1/namespaces/{self.site.name}/pods?gracePeriodSeconds=0")
                     self.api.call("DELETE", f"/api/v1/nodes?labelSelector=site={self.site.name}")
 
+    def three_brokers(self, **values):
+        site = Site(self.api, pod_templates(**values), is_zonal=False)
+        for zone in "abc":
+            site.add_node(zone)
+        self.assertEqual(len({site.start(f"stepdown-{i}", True) for i in range(3)}), 3)
+        return site
+
     def test_a_fourth_broker_joins_three_running_ones_only_if_its_own_rule_allows_it(self):
-        exceeded = {"minNodes": 2, "replicas": 3}
         for before, after, may_run in (({"minNodes": 3}, {"minNodes": 3}, True),
+                                       ({"minNodes": 3}, {"antiAffinity": "preferred"}, True),
+                                       ({"minNodes": 3}, {"minNodes": 4}, False),
                                        ({}, {"antiAffinity": "required"}, False),
-                                       ({}, {"minNodes": 4}, False),
-                                       (exceeded, {"minNodes": 4}, False),
-                                       (exceeded, {"minNodes": 2, "antiAffinity": "required"}, False)):
-            site = Site(self.api, pod_templates(**before), is_zonal=False)
-            for zone in "abc":
-                site.add_node(zone)
-            self.assertEqual(len({site.start(f"stepdown-{i}", True) for i in range(3)}), 3)
+                                       ({}, {"minNodes": 4}, False)):
+            site = self.three_brokers(**before)
             site.specs = pod_templates(**after, replicas=4)
             self.assertEqual(bool(site.start("stepdown-3", may_run)), may_run, (before, after))
 
+    def test_a_lower_min_nodes_places_the_broker_of_a_node_that_is_away(self):
+        for after in ({"minNodes": 2}, {"minNodes": 1}, {"antiAffinity": "preferred"}):
+            site = self.three_brokers(minNodes=3)
+            site.change_node(site.delete("stepdown-0"), {"unschedulable": True})
+            self.assertIsNone(site.start("stepdown-0", may_run=False))
+            site.specs = pod_templates(**after)
+            self.assertTrue(site.start("stepdown-0", may_run=True), after)
+
     def test_required_never_shares_a_node_and_never_leaves_a_free_one_unused(self):
-        self.run_table("required")
+        self.run_table("required", antiAffinity="required")
+
+    def test_min_nodes_for_every_broker_places_them_as_required_does(self):
+        self.run_table("required", minNodes=7)
 
     def test_preferred_leaves_no_pod_pending_and_uses_the_free_nodes(self):
-        self.run_table("preferred")
+        self.run_table("preferred", antiAffinity="preferred")
 
 
 if __name__ == "__main__":

@@ -96,7 +96,7 @@ class FromChart07(SecuredCase):
         cls.import_programs(release.build(release.EIGHTH), "localhost/stepdown:eighth")
 
     def upgrade_from_07(self, **values):
-        """Returns what Helm prints, and the kinds of the brokers' anti-affinity."""
+        """Returns what Helm prints, and a broker's first topology spread constraint."""
         previous = self.client.dir / "previous"
         previous.mkdir()
         archive = subprocess.check_output(["git", "-C", c.ROOT, "archive", release.EIGHTH, "manifests/helm/stepdown"])
@@ -115,11 +115,11 @@ class FromChart07(SecuredCase):
             self.assertFalse(before & self.uids())
             self.assert_drained()
         self.assertEqual(len({pod["spec"]["nodeName"] for pod in self.brokers().values()}), 3)
-        return output, list(self.brokers()["stepdown-0"]["spec"]["affinity"]["podAntiAffinity"])
+        return output, self.brokers()["stepdown-0"]["spec"]["topologySpreadConstraints"][0]
 
     def test_min_nodes_still_keeps_the_brokers_apart(self):
-        _, kinds = self.upgrade_from_07(minNodes=3)
-        self.assertEqual(kinds, ["requiredDuringSchedulingIgnoredDuringExecution"])
+        _, rule = self.upgrade_from_07(minNodes=3)
+        self.assertEqual((rule["whenUnsatisfiable"], rule["minDomains"]), ("DoNotSchedule", 3))
 
     def test_without_min_nodes_helm_says_how_to_keep_them_apart(self):
         output, _ = self.upgrade_from_07()

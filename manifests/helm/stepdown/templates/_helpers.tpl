@@ -124,29 +124,29 @@ affinity: {nodeAffinity: {{ toJson . }}}
 {{- end }}
 {{- end }}
 
-{{/* "required" or "preferred". This and the next take a StatefulSet's `replicas`, its `values`, its pods' `labels` as YAML,
-and the `root`. Only minNodes depends on the number of pods, because that is its released meaning. */}}
-{{- define "stepdown.antiAffinity" -}}
-{{- $hasOwnRule := kindIs "slice" .values.topologySpreadConstraints }}
-{{- $hasNodeEach := ge (int .root.Values.minNodes) (max 2 .replicas | int) }}
-{{- .root.Values.antiAffinity | default (ternary "required" "preferred" (and $hasNodeEach (not $hasOwnRule))) }}
+{{/* Whether minNodes gives each pod a node of its own. This and the next take a StatefulSet's `replicas`, its `values`, its
+pods' `labels` as YAML, and the `root`. Only minNodes depends on the number of pods, because that is its released meaning. */}}
+{{- define "stepdown.usesMinNodes" -}}
+{{- $hasOtherRule := or .root.Values.antiAffinity (kindIs "slice" .values.topologySpreadConstraints) }}
+{{- if and (not $hasOtherRule) (ge (int .root.Values.minNodes) (max 2 .replicas | int)) }}true{{ end }}
 {{- end }}
 
-{{/* A hard limit on the skew would also reject a pod whose volume has already decided its place. */}}
+{{/* A hard limit on the skew would also reject a pod whose volume has already decided its place. With fewer other pods than
+minDomains, it rejects only the nodes that have one. minNodes needs that form: a running pod's anti-affinity also repels new
+pods, so neither a lower minNodes nor more replicas would take effect. */}}
 {{- define "stepdown.placement" -}}
 {{- $selector := dict "matchLabels" (fromYaml .labels) }}
 {{- $spread := list (dict "maxSkew" 1 "topologyKey" "topology.kubernetes.io/zone" "whenUnsatisfiable" "ScheduleAnyway") }}
 {{- if kindIs "slice" .values.topologySpreadConstraints }}
 {{- $spread = deepCopy .values.topologySpreadConstraints }}
+{{- else if include "stepdown.usesMinNodes" . }}
+{{- $spread = prepend $spread (dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "DoNotSchedule" "nodeTaintsPolicy" "Honor" "minDomains" (int .root.Values.minNodes)) }}
 {{- end }}
 {{- range $spread }}
 {{- $_ := set . "labelSelector" (.labelSelector | default $selector) }}
 {{- end }}
-{{- $mode := include "stepdown.antiAffinity" . }}
+{{- $mode := .root.Values.antiAffinity | default "preferred" }}
 {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
-{{- with eq $mode "required" | ternary .exceeded dict }}
-{{- $_ := set $term "labelSelector" (merge (dict "matchExpressions" (list (dict "key" (keys . | first) "operator" "NotIn" "values" (values .)))) $selector) }}
-{{- end }}
 {{- $term = ternary $term (dict "weight" 100 "podAffinityTerm" $term) (eq $mode "required") }}
 {{- $field := print $mode "DuringSchedulingIgnoredDuringExecution" }}
 {{- $affinity := .values.affinity | default dict | deepCopy }}

@@ -1,8 +1,6 @@
 {{/* A broker's pod. manifests/base and manifests/components explain the fields that they share with it. */}}
 {{- define "stepdown.pod" -}}
 {{- $labels := include "stepdown.brokerLabels" . }}
-{{- /* A running pod's rule also repels new pods, so it exempts those of a scale-up beyond the same minNodes. */}}
-{{- $exceeded := ternary (dict "stepdown/exceeds-min-nodes" (toString .Values.minNodes)) dict (and (not .Values.antiAffinity) (gt (int .Values.minNodes) 1)) }}
 {{- $external := include "stepdown.externalAddress" . }}
 {{- $annotations := include "stepdown.configAnnotations" . | fromYaml }}
 {{- $_ := set $annotations "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "control,sidecar-state" }}
@@ -22,7 +20,7 @@
 {{- $prologue = append $prologue "a=$STEPDOWN_ADVERTISED_LISTENERS; STEPDOWN_ADVERTISED_LISTENERS=${a%:*}:$((${a##*:} + ${POD_NAME##*-}))" }}
 {{- end -}}
 metadata:
-  labels: {{ include "stepdown.labels" (list . (fromYaml $labels) (ternary $exceeded dict (gt (int .Values.replicas) (int .Values.minNodes))) .Values.podLabels) }}
+  labels: {{ include "stepdown.labels" (list . (fromYaml $labels) .Values.podLabels) }}
   annotations: {{- merge $annotations .Values.podAnnotations | toYaml | nindent 4 }}
 spec:
   terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
@@ -30,7 +28,7 @@ spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
   securityContext: {{- include "stepdown.podSecurity" . | nindent 4 }}
-  {{- include "stepdown.placement" (dict "replicas" .Values.replicas "values" .Values "labels" $labels "exceeded" $exceeded "root" .) | nindent 2 }}
+  {{- include "stepdown.placement" (dict "replicas" .Values.replicas "values" .Values "labels" $labels "root" .) | nindent 2 }}
   initContainers:
     {{- if .Values.racks.nodeLabel }}
     {{- /* The downward API does not expose a node's labels. */}}
