@@ -257,6 +257,9 @@ static void update_transfer(struct partition *p, const struct order *o)
         o->response->transfer = (struct transfer_report){TRANSFER_REPORT_READY, o->state->successor, -1};
         if (!partition_poll_transfer(p, epoch, o->state->successor, clock_mono_ms(), &progress))
                 return;
+        /* Writes that waited for an earlier successor would fail with the move, and be sent again. */
+        if (progress.ready)
+                (void)purgatory_check(&p->produce_key);
         o->response->transfer.state = progress.ready ? TRANSFER_REPORT_READY : TRANSFER_REPORT_LAGGING;
         o->response->transfer.missing = progress.missing;
 }

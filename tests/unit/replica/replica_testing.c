@@ -281,6 +281,8 @@ int16_t lai(struct node *n, const struct lai *l)
         s.leader = l->leader;
         s.leader_epoch = l->epoch;
         s.partition_epoch = l->partition_epoch;
+        s.transfers = l->successor != 0;
+        s.successor = l->successor;
         s.replicas.items = (int32_t *)(uintptr_t)(l->replicas ? l->replicas : three);
         s.replicas.n = l->replicas ? l->n_replicas : 3;
         s.isr.items = l->isr ? (int32_t *)(uintptr_t)l->isr : s.replicas.items;

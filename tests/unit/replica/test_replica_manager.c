@@ -148,6 +148,24 @@ static void acks_1_is_answered_at_once(void **state)
         outcome_done(&o);
 }
 
+static void a_held_write_is_acknowledged_before_another_successor_takes_over(void **state)
+{
+        struct node *n = *state;
+        struct outcome o;
+
+        lead(n, 5);
+        assert_int_equal(produce_now(n, 1), KAFKA_NONE);
+        assert_int_equal(lai(n, &(struct lai){.leader = 1, .epoch = 5, .successor = 2}), KAFKA_NONE);
+        outcome_init(&o);
+        produce(n, 1, 60000, &o);
+        follow(n, 3, 2, 5);
+        assert_false(outcome_arrived(&o));
+        assert_int_equal(lai(n, &(struct lai){.leader = 1, .epoch = 5, .successor = 3}), KAFKA_NONE);
+        assert_true(outcome_arrived(&o));
+        assert_int_equal(produced(&o)->error_code, KAFKA_NONE);
+        outcome_done(&o);
+}
+
 static void acks_all_waits_for_the_whole_isr(void **state)
 {
         struct node *n = *state;
@@ -836,6 +854,7 @@ int main(void)
                 TEST(topic_ids_survive_a_restart),
                 TEST(the_state_change_log_names_partitions_in_brackets),
                 TEST(acks_1_is_answered_at_once),
+                TEST(a_held_write_is_acknowledged_before_another_successor_takes_over),
                 TEST(acks_all_waits_for_the_whole_isr),
                 TEST(acks_all_times_out_per_partition),
                 TEST(a_small_isr_refuses_before_the_append),
