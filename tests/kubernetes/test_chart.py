@@ -130,6 +130,13 @@ class Chart(unittest.TestCase):
             self.assertEqual([pod["affinity"] for pod in pods], [pod["spec"]["affinity"] for pod in preferred])
         self.assertEqual(self.templates(minNodes=3, replicas=4)[0], preferred[0])
 
+    def test_the_manuals_values_keep_only_the_brokers_or_only_zookeeper_apart(self):
+        shared = {"topologySpreadConstraints": []}
+        for values, expected in (({"minNodes": 3, "replicas": 4}, [False, True]),
+                                 ({"minNodes": 3, **shared}, [False, True]),
+                                 ({"minNodes": 4, "replicas": 4, "zookeeper": {"image": "z", **shared}}, [True, False])):
+            self.assertEqual(["DoNotSchedule" in str(pod) for pod in self.templates(**values)], expected, values)
+
     def test_the_budget_allows_concurrent_stops_only_behind_the_gate(self):
         for gate, budget in ((True, 3), (False, 1)):
             values = {"config": {"drain.slot.max.unavailable": 3}, "evictionGate": {"enabled": gate}}

@@ -18,6 +18,7 @@ from test_chart import template
 TIER = "monthly"
 HOST = "kubernetes.io/hostname"
 SERVERS = [f"stepdown-zookeeper-{i}" for i in range(3)]
+CORDONED = {"unschedulable": True, "taints": [{"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}]}
 CONTROLLERS = "serviceaccount-controller"  # the test stands in for the StatefulSets' controller
 
 
@@ -164,7 +165,7 @@ class Placement(unittest.TestCase):
         for pod in (*SERVERS, *(f"stepdown-{i}" for i in range(brokers))):
             self.start(pod)
         drained = min(self.usable)
-        self.take_away(drained, {"unschedulable": True})
+        self.take_away(drained, CORDONED)
         site.change_node(drained, {})
         self.offer(drained)
         self.offer(site.add_node("b"))
@@ -205,7 +206,7 @@ class Placement(unittest.TestCase):
     def test_a_lower_min_nodes_places_the_broker_of_a_node_that_is_away(self):
         for after in ({"minNodes": 2}, {"minNodes": 1}, {"antiAffinity": "preferred"}):
             site = self.three_brokers(minNodes=3)
-            site.change_node(site.delete("stepdown-0"), {"unschedulable": True})
+            site.change_node(site.delete("stepdown-0"), CORDONED)
             self.assertIsNone(site.start("stepdown-0", may_run=False))
             site.specs = pod_templates(**after)
             self.assertTrue(site.start("stepdown-0", may_run=True), after)
