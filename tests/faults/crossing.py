@@ -293,6 +293,9 @@ class Crossing:
         status, _ = self.console.run(broker, *arguments)
         if status:
             self.console.watch(LIMIT_S, self.repairing.is_set)
+            # The flood has grown the log meanwhile, and leaves a new replica almost no bandwidth to catch up.
+            if arguments[0] == "decommission":
+                self.load.close()
             self.wait_whole(broker.id if arguments[0] == "drain" else None)  # a drain outlasts its failed command
             # A roll that has ended for another reason must still report a stop that this test has forced.
             if arguments[0] == "roll" and any(stop.forced < now() for stop in self.history.stops):
