@@ -36,6 +36,7 @@ def section(page, heading):
 
 class PlaybookCase(unittest.TestCase):
     machine_count = 3
+    packages = staticmethod(debs.built)
 
     def setUp(self):
         self.dir = Path(tempfile.mkdtemp(prefix="stepdown-playbook-"))
@@ -51,7 +52,7 @@ class PlaybookCase(unittest.TestCase):
             (drop_in / "less-cpu.conf").write_text("[Service]\nEnvironment=JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1\n")
         self.machines = {1: 1, 2: 2, 3: 3}  # by the broker's ID
         self.write_names()
-        run("dpkg-deb", "--extract", debs.built()[0], self.dir / "control")
+        run("dpkg-deb", "--extract", self.packages()[0], self.dir / "control")
         (self.dir / "control/usr/bin/ssh").write_text(ROLL_SSH)
         (self.dir / "control/usr/bin/ssh").chmod(0o755)
         (self.dir / "inventory").write_text(first_block("production.md", "ini") + LOGIN)

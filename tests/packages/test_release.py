@@ -9,13 +9,22 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
 
 import cluster as c
+import debs
+import secured_application as application
 from host_cluster import run
+from playbook_case import PlaybookCase, section
 from stock_kafka import StockKafkaCase
+
+sys.path.append(str(c.ROOT / "tests/kubernetes"))
+from helm_case import COMMON
+from release_case import OWN_ZOOKEEPER
+from secured_case import WITH_HELM, SecuredCase
 
 TIER = "monthly"
 QEMU = "qemu-aarch64-static"
@@ -128,9 +137,54 @@ class Files(unittest.TestCase):
         run("tar", "-C", roles := scratch(), "-xf", file("stepdown-ansible-role-*"))
         self.assertTrue((roles / "stepdown/tasks/main.yml").is_file())
 
-    def test_the_playbook_unpacks_with_its_roles(self) -> None:
-        run("tar", "-C", tree := scratch(), "-xf", file("stepdown-ansible-playbook-*"))
-        run("ansible-playbook", "--syntax-check", "-i", "localhost,", tree / "ansible/stepdown-cluster.yml")
+
+class Playbook(PlaybookCase):
+    @staticmethod
+    def packages() -> list[Path]:
+        return [file(f"{name}-debian12_*_amd64.deb") for name in debs.NAMES]
+
+    def test_it_installs_a_cluster_from_the_packages_and_its_archive_changes_nothing(self) -> None:
+        self.offer(self.packages())
+        self.play()
+        self.assert_healthy()
+        self.as_admin(application.PREPARE)
+        with self.writing():
+            shutil.rmtree(self.dir / "control/usr/share/ansible")
+            run("tar", "-C", self.dir / "control/usr/share", "-xf", file("stepdown-ansible-playbook-*"))
+            self.assertEqual(re.findall(r"changed=(\d+)", self.play()), ["0"] * 3)
+
+
+class Chart(SecuredCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        release()  # before Kubernetes starts
+        super().setUpClass()
+
+    @classmethod
+    def import_archive(cls, name: str, tag: str) -> None:
+        """There is no registry, so each node loads the archive that the manual copies to one."""
+        for node in cls.plane.nodes:
+            cls.plane.ctr("images", "import", "--index-name", tag, file(f"{name}-image-*"), node=node)
+
+    @classmethod
+    def import_broker(cls) -> None:
+        cls.import_archive("stepdown", COMMON["image"])
+
+    @classmethod
+    def import_zookeeper(cls) -> None:
+        cls.import_archive("stepdown-zookeeper", OWN_ZOOKEEPER["zookeeper"]["image"])
+
+    def test_it_installs_a_cluster_from_its_archive_and_the_images(self) -> None:
+        (self.client.dir / "manifests").unlink()
+        shutil.copy(file("stepdown-[0-9]*.tgz"), self.client.dir)
+        run("dpkg-deb", "--extract", Playbook.packages()[0], tree := scratch())
+        unpack = re.search(r"\$ (tar .*)", section("kubernetes.md", "A secured cluster on Kubernetes"))[1]
+        self.shell(f"PATH={tree}/usr/bin:$PATH\n{unpack}\n{WITH_HELM}")
+        self.wait_ready(self.namespace, 6)
+        self.add_application()
+        with self.writing():
+            for pod in self.brokers():
+                self.assert_doctor_is_content(pod)
 
 
 class EmulatedBroker(c.Broker):

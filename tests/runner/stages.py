@@ -299,11 +299,15 @@ def assign_tiers(stages):
     return [*stages, rest]
 
 
+def kubernetes_environment():
+    programs = Path(os.environ.get("KUBE_BIN_DIR") or ROOT / "build/kubernetes").absolute()
+    return {"KUBE_BIN_DIR": str(programs), "PATH": f"{os.environ['PATH']}:{programs}",
+            "PYTHONPATH": f"{ROOT}/tests/support:{ROOT}/tests/upgrade:{ROOT}/tests/faults"}
+
+
 def kubernetes_stages():
     """Without the programs, the stages of CI skip their tests."""
-    programs = Path(os.environ.get("KUBE_BIN_DIR") or ROOT / "build/kubernetes").absolute()
-    env = {"KUBE_BIN_DIR": str(programs), "PATH": f"{os.environ['PATH']}:{programs}",
-           "PYTHONPATH": f"{ROOT}/tests/support:{ROOT}/tests/upgrade:{ROOT}/tests/faults"}
+    env = kubernetes_environment()
     # One test of the manifests needs kubectl.
     real = {job.name: job for job in python("kubernetes", [*REAL_KUBERNETES, "test_manifests"], env=env,
                                             in_memory=False)}
@@ -384,9 +388,9 @@ def long_stages():
         stage("packages-arm64", "a cross build for arm64, with its unit tests and a drain under emulation",
               slow(python("packages", ["test_arm64"], in_memory=False)), "fetch-debian", "fetch-kafka-4",
               may_skip=False, phase=Phase.ALONE),
-        stage("release-files", "a release for both architectures, with its arm64 programs under emulation",
-              slow(python("packages", ["test_release"], in_memory=False)), "build-kubernetes", "fetch-kafka-4",
-              phase=Phase.ALONE),
+        stage("release-files", "a release for both architectures, and installations from its files",
+              slow(python("packages", ["test_release"], env=kubernetes_environment(), in_memory=False)),
+              "build-kubernetes", "fetch-kafka-4", phase=Phase.ALONE),
         stage("ansible", "the Ansible role on three Apache Kafka hosts", slow(python("kafka", ["test_ansible"])),
               "build-portable", "fetch-kafka-4", may_skip=False),
         stage("portable", "the portable packages beside Apache Kafka on Debian 11, 12 and 13",
