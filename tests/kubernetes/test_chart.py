@@ -134,7 +134,7 @@ class Chart(unittest.TestCase):
         shared = {"topologySpreadConstraints": []}
         for values, expected in (({"minNodes": 3, "replicas": 4}, [False, True]),
                                  ({"minNodes": 3, **shared}, [False, True]),
-                                 ({"minNodes": 4, "replicas": 4, "zookeeper": {"image": "z", **shared}}, [True, False])):
+                                 ({"minNodes": 3, "zookeeper": {"image": "z", **shared}}, [True, False])):
             self.assertEqual(["DoNotSchedule" in str(pod) for pod in self.templates(**values)], expected, values)
 
     def test_the_budget_allows_concurrent_stops_only_behind_the_gate(self):
