@@ -4,36 +4,26 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/stat.h>
+#include <unistd.h>
 
-/* The mount's ID also reveals a bind mount from the same file system. Kernels before 5.8 report none. */
-static int check_same_mount(int parent_fd, int fd)
-{
-        struct statx a, b;
-
-        if (statx(parent_fd, "", AT_EMPTY_PATH, STATX_MNT_ID, &a) < 0 ||
-            statx(fd, "", AT_EMPTY_PATH, STATX_MNT_ID, &b) < 0)
-                return -errno;
-        if (a.stx_dev_major != b.stx_dev_major || a.stx_dev_minor != b.stx_dev_minor)
-                return -EXDEV;
-        return (a.stx_mask & b.stx_mask & STATX_MNT_ID) && a.stx_mnt_id != b.stx_mnt_id ? -EXDEV : 0;
-}
-
+/* Returns -EBUSY at a mount point. */
 static int delete_tree(int parent_fd, const char *name)
 {
-        cleanup_with(closep) int fd =
-                openat(parent_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        cleanup_with(closep) int fd = -1;
         DIR *d;
-        int r;
+        int r = 0;
 
-        if (fd < 0 && (errno == ENOTDIR || errno == ELOOP))
+        /* The kernel rejects a mount point, even a bind mount, before it checks for entries. */
+        if (unlinkat(parent_fd, name, AT_REMOVEDIR) == 0 || errno == ENOENT)
+                return 0;
+        if (errno == ENOTDIR)
                 return unlinkat(parent_fd, name, 0) < 0 ? -errno : 0;
-        if (fd < 0)
-                return errno == ENOENT ? 0 : -errno;
-        r = check_same_mount(parent_fd, fd);
-        d = r == 0 ? fdopendir(fd) : NULL;
+        if (errno != ENOTEMPTY && errno != EEXIST)
+                return -errno;
+        fd = openat(parent_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        d = fd >= 0 ? fdopendir(fd) : NULL;
         if (!d)
-                return r ?: -errno;
+                return -errno;
         (void)TAKE_FD(fd); /* closedir() closes it */
         for (const struct dirent *e; r == 0 && (e = readdir(d));)
                 if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0)
@@ -46,7 +36,7 @@ static int delete_entry(const struct dev_cluster *c, const char *name)
 {
         int r = delete_tree(c->lock_fd, name);
 
-        if (r == -EXDEV)
+        if (r == -EBUSY)
                 return dev_fail(r, "%s/%s contains a mount point; unmount it and retry", c->dir, name);
         return r < 0 ? dev_fail(r, "cannot delete %s/%s: %s", c->dir, name, strerror(-r)) : 0;
 }
