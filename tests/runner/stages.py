@@ -170,7 +170,9 @@ def build_stages():
               [Job("build", [*prepare, "release"], support)]),
         stage("build-releases", "all released commits", [Job("build", [*prepare, "releases"], support)]),
         stage("build-packages", "the Debian packages", [Job("build", ["units/debian/build"], slots=2)]),
-        stage("build-portable", "the portable packages", [Job("build", ["units/portable/build"], slots=2)]),
+        # No other build has the headers of glibc 2.28 and Linux 4.18, and a release cannot be built without this one.
+        Stage("build-portable", "the portable packages", Phase.BUILD, RELEASE,
+              [Job("build", ["units/portable/build"], slots=2)], needs=()),
         stage("fetch-debian", "roots of Debian 11, 12 and 13",
               [Job("fetch", [PYTHON, "tests/packages/roots.py"], support)]),
         stage("fetch-kafka", "Apache Kafka's jars", [Job("fetch", [SETUP, "kafka"])]),
