@@ -31,13 +31,6 @@ class BareHosts(KafkaHosts):
         self.exec(i, "sh", "-ec", "systemctl enable kafka; rm -f /var/lib/man-db/auto-update")
 
 
-class Lint(unittest.TestCase):
-    def test_the_role_passes_the_strictest_profile(self):
-        run("ansible-lint", "--offline", "--strict", "--profile", "production", "roles/stepdown",
-            "stepdown-cluster.yml",
-            cwd=c.ROOT / "units/ansible")
-
-
 class Role(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

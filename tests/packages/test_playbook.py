@@ -138,6 +138,7 @@ class LostHost(PlaybookCase):
         self.variables["stepdown_zookeeper_settings"] = {"dataDir": "/srv/zookeeper"}
         self.play(prefix="faketime -f -355d ")
         self.on(1, "test -s /srv/zookeeper/version-2/currentEpoch")
+        self.on(1, "runuser -u nobody -- test ! -r /srv/zookeeper/version-2/currentEpoch")
         self.on(3, "systemctl stop zookeeper")
         self.on(3, "echo 9 >/srv/zookeeper/version-2/currentEpoch; mkdir -p /srv/old/version-2; "
                    "echo 8 >/srv/old/version-2/currentEpoch")
