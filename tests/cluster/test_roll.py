@@ -158,6 +158,22 @@ class Roll(ClusterCase):
         self.assertEqual(watch.most_down, 1, f"seed {seed}")
         self.assert_lost_nothing(totals)
 
+    def test_a_resumed_roll_reports_the_stop_whose_record_it_did_not_read(self):
+        reading, go = self.dir / "reading", self.dir / "read"
+        self.addCleanup(go.touch)
+        for split in ((), ("--between", "true")):
+            with self.subTest(split):
+                for path in (reading, go, self.state):
+                    path.unlink(missing_ok=True)
+                p = self.begin("--brokers", "1", "--verdict", f"touch {reading}; until [ -e {go} ]; do sleep 0.1; done", *split)
+                c.wait_for("the roll reads the stop record", reading.exists)
+                p.kill()
+                p.wait()
+                go.touch()
+                r = self.roll("--resume")
+                self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
+                self.assertIn("broker 1: the result of the stop is unknown: the previous run did not read it", r.stdout)
+
     def test_a_broker_that_somebody_else_takes_down_stops_the_roll_from_taking_another(self):
         victim = next(b for b in self.cluster.brokers if b is not self.cluster.controller())
         ours = ",".join(str(b.id) for b in self.cluster.brokers if b is not victim)

@@ -199,6 +199,20 @@ static struct roll_backend *hosts_free(struct roll_backend *backend)
 
 static const struct roll_backend_ops ops = {begin, hosts_free};
 
+/* Only the run that ordered a stop reads its record, and silence would pass for a clean stop. */
+static void say_unread_stops(const struct hosts *h)
+{
+        const struct roll_backend_events *ev = h->base.events;
+        const struct roll *roll = &h->record->roll;
+
+        for (const struct roll_broker *b = roll->brokers; b < roll->brokers + roll->n; b++)
+                if (b->phase == ROLL_RESTARTING || b->phase == ROLL_STOPPING)
+                        ev->say(b->id,
+                                "the result of the stop is unknown: the previous run did not read it; check "
+                                "the stop record on the broker's host",
+                                ev->userdata);
+}
+
 int roll_hosts_new(struct loop *loop, const struct roll_options *options, struct roll_record *record,
                    const struct roll_backend_events *events, struct roll_backend **ret)
 {
@@ -209,6 +223,8 @@ int roll_hosts_new(struct loop *loop, const struct roll_options *options, struct
         *h = (struct hosts){
                 .base = {.ops = &ops, .events = events}, .loop = loop, .options = options, .record = record};
         list_init(&h->jobs);
+        if (options->verdict[0])
+                say_unread_stops(h);
         *ret = &h->base;
         return 0;
 }
