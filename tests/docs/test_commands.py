@@ -93,7 +93,7 @@ class LocalCluster(unittest.TestCase):
 
     def test_scaling_commands_add_and_retire_a_broker(self):
         add, remove, _kubernetes = blocks(pages()["docs/operating/scaling.md"], "sh")
-        self.shell(re.sub(r"(?m)^(.*)# repeat until it exits 0$", r"until \1; do sleep 0.2; done", add))
+        self.shell(re.sub(r"(?m)^(.*)# repeat while it exits 75$", r"until \1; do [ $? = 75 ]; sleep 0.2; done", add))
         self.assertRegex(self.shell("stepdown topics list orders"), r"replicas: [\d,]*4")
 
         stop = f"'{ROOT}/tests/support/service {' '.join(self.where)} stop 4'"
