@@ -287,7 +287,8 @@ static bool may_have_gaps(const struct partition_log *l)
 
 /* The CRC covers neither field, and recovery stops only at the batch after the wrong one, if there is any.
  * The replica would then continue from a wrong offset or epoch, and silently differ from its leader. */
-int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *stored)
+int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *stored, bool clean,
+                          bool overlapped)
 {
         struct segment *s = log_active(l);
         struct batch_meta last;
@@ -302,9 +303,12 @@ int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *sto
         /* The checkpoint is written before an epoch's first batch. A gap is normal only after compaction. */
         flipped = (epoch >= 0 && last.leader_epoch > epoch && differ_in_one_bit(last.leader_epoch, epoch)) ||
                   (differ_in_one_bit(last.base_offset, expected) && !may_have_gaps(l));
-        /* However many bits differ: a batch ended at the recovery point, so no gap can reach beyond it. */
+        /* However many bits differ: a batch ended at the recovery point, so no gap can reach beyond it.
+         * For a compacted log, only a clean shutdown proves that the checkpoint has the present one. */
         flipped |= last.base_offset > expected && expected < l->synced_end &&
-                   last.last_offset >= l->synced_end && !may_have_gaps(l);
+                   last.last_offset >= l->synced_end && (clean || !may_have_gaps(l));
+        /* Compaction explains a gap before a batch, but not a gap together with an overlap behind it. */
+        flipped |= last.base_offset > expected && overlapped;
         if (!flipped)
                 return 0;
         if (expected < l->synced_end)

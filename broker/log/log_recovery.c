@@ -35,6 +35,7 @@ struct scan {
         struct epoch_cache said; /* by the checkpoint */
         bool in_synced; /* no batch has ended at the recovery point yet; a corrupt offset may pass it */
         bool cut;
+        bool overlapped; /* what was cut began before @end */
 };
 
 /* --- the directory --- */
@@ -100,7 +101,8 @@ static int restore_indexes(struct partition_log *l, const struct log_dir_listing
 
 static int check_batch(struct scan *sc, struct segment *s, struct batch_cursor *c, const struct batch_meta *b)
 {
-        if (b->base_offset < sc->end || b->last_offset - s->base_offset > INT32_MAX)
+        sc->overlapped = b->base_offset < sc->end;
+        if (sc->overlapped || b->last_offset - s->base_offset > INT32_MAX)
                 return -EBADMSG;
         /* Bytes of before a truncation, which was not on disk yet. */
         if (b->leader_epoch >= 0 && b->leader_epoch < sc->last_epoch)
@@ -248,6 +250,7 @@ static int scan_segments(struct scan *sc, size_t first)
                         r = skip_gap(sc, s->base_offset);
                 if (r < 0)
                         return r;
+                sc->overlapped = i > first && s->base_offset < sc->end;
                 if (i > first && s->base_offset != sc->end)
                         break; /* what stood between is lost */
                 if (i > first)
@@ -306,7 +309,8 @@ static int32_t epoch_before(struct partition_log *l, int64_t offset)
         return offset > s->base_offset && segment_locate(s, offset - 1, &b) == 0 ? b.leader_epoch : -1;
 }
 
-static int recover(struct partition_log *l, int64_t recovery_point, int64_t gaps_end, int64_t *ret_end)
+static int recover(struct partition_log *l, int64_t recovery_point, int64_t gaps_end, int64_t *ret_end,
+                   bool *ret_overlapped)
 {
         size_t first = segment_list_floor(&l->segments, recovery_point);
         struct scan sc = {.l = l, .gaps_end = gaps_end};
@@ -327,6 +331,7 @@ static int recover(struct partition_log *l, int64_t recovery_point, int64_t gaps
         free(sc.window);
         epoch_cache_done(&sc.said);
         *ret_end = sc.end;
+        *ret_overlapped = sc.overlapped;
         return r;
 }
 
@@ -497,7 +502,7 @@ static int settle_epochs(struct partition_log *l, const struct epoch_cache *stor
 /* --- all together --- */
 
 static int load_segments(struct partition_log *l, const struct log_dir_listing *files, int64_t recovery_point,
-                         int64_t gaps_end, bool clean)
+                         int64_t gaps_end, bool clean, bool *ret_overlapped)
 {
         size_t last = l->segments.n - 1;
         int64_t end = 0;
@@ -522,7 +527,7 @@ static int load_segments(struct partition_log *l, const struct log_dir_listing *
                 r = restore_indexes(l, files, segment_list_floor(&l->segments, recovery_point));
         }
         if (!clean && (r == 0 || r == -EBADMSG || r == -ENODATA))
-                r = recover(l, recovery_point, gaps_end, &end);
+                r = recover(l, recovery_point, gaps_end, &end, ret_overlapped);
         if (r < 0)
                 return r;
         atomic_store(&l->end_offset, end);
@@ -540,6 +545,7 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
         cleanup_with(log_dir_listing_donep) struct log_dir_listing files = {0};
         cleanup_with(epoch_cache_donep) struct epoch_cache stored = {0};
         int64_t swapped = -1, gaps_end = 0, known_start = INT64_MAX;
+        bool overlapped = false;
         int r = log_dir_list(l->dir, &files);
 
         if (r == 0 && files.n_swaps > 0) {
@@ -565,11 +571,12 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
         if (r == 0)
                 r = epoch_cache_copy(&l->epochs, &stored);
         if (r == 0 && files.n_segments > 0)
-                r = load_segments(l, &files, recovery_point, gaps_end, clean);
+                r = load_segments(l, &files, recovery_point, gaps_end, clean, &overlapped);
         /* A clean shutdown's snapshot vouches for the end offset, and its epochs were not taken from the
-         * batches. */
-        if (r == 0 && files.n_segments > 0 && !(clean && l->snapshot_offset == atomic_load(&l->end_offset)))
-                r = log_drop_flipped_tail(l, &stored);
+         * batches. After an overlap, however, a raised batch may end at just that offset. */
+        if (r == 0 && files.n_segments > 0 &&
+            (overlapped || !(clean && l->snapshot_offset == atomic_load(&l->end_offset))))
+                r = log_drop_flipped_tail(l, &stored, clean, overlapped);
         if (r == 0)
                 r = log_load_damage(l, &files, known_start, clean);
         if (r == 0 && files.n_segments == 0 && files.n_snapshots > 0)

@@ -348,6 +348,53 @@ static void recovery_keeps_no_batch_with_a_flipped_offset_or_epoch(void **state)
                 }
 }
 
+/* In a compacted log, a raised offset looks like a gap, until what follows the batch contradicts it. */
+static void recovery_keeps_no_batch_with_a_raised_offset_in_a_compacted_log(void **state)
+{
+        enum place { INSIDE_A_SEGMENT, END_OF_A_SEGMENT, END_OF_THE_LOG, N_PLACES };
+
+        for (int bit = 0; bit < 8; bit++)
+                for (enum place place = 0; place < N_PLACES; place++) {
+                        bool is_last = place == END_OF_THE_LOG;
+                        struct batch_meta b;
+                        struct pair p;
+
+                        pair_open(&p, state, false);
+                        log_mark_gaps(p.log);
+                        int64_t end = partition_log_end_offset(p.peer);
+                        const int64_t offsets[] = {p.bases[2] + 4, p.bases[3] - 1, end - 1};
+                        size_t segment = is_last ? p.n - 1 : 2;
+
+                        assert_int_equal(segment_locate(p.log->segments.items[segment], offsets[place], &b),
+                                         0);
+                        stop(&p, is_last ? STOPPED : CRASHED);
+                        flip(file_of(&p, segment, ".log"), (b.position + 7) * 8 + bit);
+                        p.log = open_log(p.dir, &p.config, is_last ? end : 0, is_last);
+                        assert_int_equal(partition_log_end_offset(p.log), b.base_offset);
+                        pair_close(&p);
+                }
+}
+
+/* The batch then ends at the offset that the shutdown's snapshot vouches for. */
+static void a_batch_raised_to_the_offset_of_the_last_one_does_not_replace_it(void **state)
+{
+        struct batch_meta b;
+        struct pair p;
+
+        pair_open(&p, state, false);
+        log_mark_gaps(p.log);
+        int64_t end = partition_log_end_offset(p.peer);
+
+        assert_int_equal(segment_locate(log_active(p.log), end - 3, &b), 0);
+        assert_int_equal(b.base_offset ^ 2, end - 2);
+        stop(&p, STOPPED);
+        (void)unlink(file_of(&p, p.n - 1, ".index")); /* so that the start reads both batches */
+        flip(file_of(&p, p.n - 1, ".log"), (b.position + 7) * 8 + 1);
+        p.log = open_log(p.dir, &p.config, end, true);
+        assert_int_equal(partition_log_end_offset(p.log), b.base_offset);
+        pair_close(&p);
+}
+
 static void damage_is_remembered_across_restarts(void **state)
 {
         struct pair p;
@@ -734,6 +781,8 @@ int main(void)
                 TEST(a_flipped_bit_anywhere_in_a_batch_is_repaired),
                 TEST(a_flipped_timestamp_does_not_keep_the_active_segment_from_rolling),
                 TEST(recovery_keeps_no_batch_with_a_flipped_offset_or_epoch),
+                TEST(recovery_keeps_no_batch_with_a_raised_offset_in_a_compacted_log),
+                TEST(a_batch_raised_to_the_offset_of_the_last_one_does_not_replace_it),
                 TEST(damage_is_remembered_across_restarts),
                 TEST(a_lost_start_is_found_without_the_epoch_checkpoint),
                 TEST(a_lost_start_inside_a_batch_is_restored),
