@@ -285,31 +285,42 @@ static bool may_have_gaps(const struct partition_log *l)
         return atomic_load(&l->clean_offset) > 0 || log_has_gaps_mark(l);
 }
 
+/* @expected: where the batch before @last ends. A gap alone proves nothing if compaction may have left it. */
+static bool offset_is_wrong(const struct partition_log *l, const struct batch_meta *last, int64_t expected,
+                            bool clean)
+{
+        bool has_gap = last->base_offset > expected;
+        bool one_bit_off = differ_in_one_bit(last->base_offset, expected) && !may_have_gaps(l);
+        /* A batch ended at the recovery point, so no gap reaches beyond it. After a crash, however, the
+         * checkpoint may predate a truncation, behind which a follower has fetched a compacted log's gap. */
+        bool leaps_recovery_point = has_gap && expected < l->synced_end &&
+                                    last->last_offset >= l->synced_end && (clean || !may_have_gaps(l));
+        /* Compaction explains a gap before a batch, but not together with an overlap behind it. */
+        bool overlaps_next = has_gap && l->cut_at_overlap;
+
+        return one_bit_off || leaps_recovery_point || overlaps_next;
+}
+
+/* The checkpoint is written before an epoch's first batch. */
+static bool epoch_is_wrong(const struct epoch_cache *stored, const struct batch_meta *last)
+{
+        int32_t epoch = epoch_cache_at(stored, last->last_offset);
+
+        return epoch >= 0 && last->leader_epoch > epoch && differ_in_one_bit(last->leader_epoch, epoch);
+}
+
 /* The CRC covers neither field, and recovery stops only at the batch after the wrong one, if there is any.
  * The replica would then continue from a wrong offset or epoch, and silently differ from its leader. */
-int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *stored, bool clean,
-                          bool overlapped)
+int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *stored, bool clean)
 {
         struct segment *s = log_active(l);
         struct batch_meta last;
         int64_t expected = 0;
-        int32_t epoch;
-        bool flipped;
 
         if (s->size == 0 || segment_locate(s, atomic_load(&l->end_offset) - 1, &last) < 0 ||
             segment_end_before(s, last.position, last.base_offset, &expected) < 0)
                 return 0;
-        epoch = epoch_cache_at(stored, last.last_offset);
-        /* The checkpoint is written before an epoch's first batch. A gap is normal only after compaction. */
-        flipped = (epoch >= 0 && last.leader_epoch > epoch && differ_in_one_bit(last.leader_epoch, epoch)) ||
-                  (differ_in_one_bit(last.base_offset, expected) && !may_have_gaps(l));
-        /* However many bits differ: a batch ended at the recovery point, so no gap can reach beyond it.
-         * For a compacted log, only a clean shutdown proves that the checkpoint has the present one. */
-        flipped |= last.base_offset > expected && expected < l->synced_end &&
-                   last.last_offset >= l->synced_end && (clean || !may_have_gaps(l));
-        /* Compaction explains a gap before a batch, but not a gap together with an overlap behind it. */
-        flipped |= last.base_offset > expected && overlapped;
-        if (!flipped)
+        if (!offset_is_wrong(l, &last, expected, clean) && !epoch_is_wrong(stored, &last))
                 return 0;
         if (expected < l->synced_end)
                 log_save_cut(s, last.position, expected);

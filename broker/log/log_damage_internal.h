@@ -32,10 +32,8 @@ int log_insert_placeholder(struct partition_log *l, size_t at, int64_t base_offs
 /* Whether @b has the right CRC, and the leader epoch that @epochs have for its offsets. */
 bool log_batch_is_sound(const struct record_batch *b, const struct epoch_cache *epochs);
 /* After recovery: truncates the last batch if its base offset or leader epoch is evidently corrupt.
- * @stored: the epoch checkpoint. @clean: the shutdown was clean. @overlapped: recovery has cut what followed
- * that batch, because it began before the batch's end. */
-int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *stored, bool clean,
-                          bool overlapped) must_check;
+ * @stored: the epoch checkpoint. @clean: the shutdown was clean. */
+int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *stored, bool clean) must_check;
 /* After recovery: marks the last batch as damaged if the epoch checkpoint contradicts it. */
 void log_check_last_epoch(struct partition_log *l);
 /* After recovery: finds what is missing. The log began at @known_start or later when it was last used. */

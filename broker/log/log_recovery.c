@@ -35,7 +35,6 @@ struct scan {
         struct epoch_cache said; /* by the checkpoint */
         bool in_synced; /* no batch has ended at the recovery point yet; a corrupt offset may pass it */
         bool cut;
-        bool overlapped; /* what was cut began before @end */
 };
 
 /* --- the directory --- */
@@ -101,8 +100,8 @@ static int restore_indexes(struct partition_log *l, const struct log_dir_listing
 
 static int check_batch(struct scan *sc, struct segment *s, struct batch_cursor *c, const struct batch_meta *b)
 {
-        sc->overlapped = b->base_offset < sc->end;
-        if (sc->overlapped || b->last_offset - s->base_offset > INT32_MAX)
+        sc->l->cut_at_overlap = b->base_offset < sc->end;
+        if (sc->l->cut_at_overlap || b->last_offset - s->base_offset > INT32_MAX)
                 return -EBADMSG;
         /* Bytes of before a truncation, which was not on disk yet. */
         if (b->leader_epoch >= 0 && b->leader_epoch < sc->last_epoch)
@@ -250,7 +249,7 @@ static int scan_segments(struct scan *sc, size_t first)
                         r = skip_gap(sc, s->base_offset);
                 if (r < 0)
                         return r;
-                sc->overlapped = i > first && s->base_offset < sc->end;
+                l->cut_at_overlap = i > first && s->base_offset < sc->end;
                 if (i > first && s->base_offset != sc->end)
                         break; /* what stood between is lost */
                 if (i > first)
@@ -309,8 +308,7 @@ static int32_t epoch_before(struct partition_log *l, int64_t offset)
         return offset > s->base_offset && segment_locate(s, offset - 1, &b) == 0 ? b.leader_epoch : -1;
 }
 
-static int recover(struct partition_log *l, int64_t recovery_point, int64_t gaps_end, int64_t *ret_end,
-                   bool *ret_overlapped)
+static int recover(struct partition_log *l, int64_t recovery_point, int64_t gaps_end, int64_t *ret_end)
 {
         size_t first = segment_list_floor(&l->segments, recovery_point);
         struct scan sc = {.l = l, .gaps_end = gaps_end};
@@ -331,7 +329,6 @@ static int recover(struct partition_log *l, int64_t recovery_point, int64_t gaps
         free(sc.window);
         epoch_cache_done(&sc.said);
         *ret_end = sc.end;
-        *ret_overlapped = sc.overlapped;
         return r;
 }
 
@@ -502,7 +499,7 @@ static int settle_epochs(struct partition_log *l, const struct epoch_cache *stor
 /* --- all together --- */
 
 static int load_segments(struct partition_log *l, const struct log_dir_listing *files, int64_t recovery_point,
-                         int64_t gaps_end, bool clean, bool *ret_overlapped)
+                         int64_t gaps_end, bool clean)
 {
         size_t last = l->segments.n - 1;
         int64_t end = 0;
@@ -527,7 +524,7 @@ static int load_segments(struct partition_log *l, const struct log_dir_listing *
                 r = restore_indexes(l, files, segment_list_floor(&l->segments, recovery_point));
         }
         if (!clean && (r == 0 || r == -EBADMSG || r == -ENODATA))
-                r = recover(l, recovery_point, gaps_end, &end, ret_overlapped);
+                r = recover(l, recovery_point, gaps_end, &end);
         if (r < 0)
                 return r;
         atomic_store(&l->end_offset, end);
@@ -545,7 +542,6 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
         cleanup_with(log_dir_listing_donep) struct log_dir_listing files = {0};
         cleanup_with(epoch_cache_donep) struct epoch_cache stored = {0};
         int64_t swapped = -1, gaps_end = 0, known_start = INT64_MAX;
-        bool overlapped = false;
         int r = log_dir_list(l->dir, &files);
 
         if (r == 0 && files.n_swaps > 0) {
@@ -571,12 +567,12 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
         if (r == 0)
                 r = epoch_cache_copy(&l->epochs, &stored);
         if (r == 0 && files.n_segments > 0)
-                r = load_segments(l, &files, recovery_point, gaps_end, clean, &overlapped);
+                r = load_segments(l, &files, recovery_point, gaps_end, clean);
         /* A clean shutdown's snapshot vouches for the end offset, and its epochs were not taken from the
          * batches. After an overlap, however, a raised batch may end at just that offset. */
         if (r == 0 && files.n_segments > 0 &&
-            (overlapped || !(clean && l->snapshot_offset == atomic_load(&l->end_offset))))
-                r = log_drop_flipped_tail(l, &stored, clean, overlapped);
+            (l->cut_at_overlap || !(clean && l->snapshot_offset == atomic_load(&l->end_offset))))
+                r = log_drop_flipped_tail(l, &stored, clean);
         if (r == 0)
                 r = log_load_damage(l, &files, known_start, clean);
         if (r == 0 && files.n_segments == 0 && files.n_snapshots > 0)
