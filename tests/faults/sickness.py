@@ -67,18 +67,25 @@ class Sickness(Faults):
         self.note(f"broker {broker.id}, controller {self.cluster.controller().id}")
         return broker
 
-    def expect_stepped_down(self, victim, state, copies=(), undecided=()):
-        """Clients continue without the victim as a leader. It stays in the ISRs of the partitions that it @copies,
-        and leaves all others but the @undecided."""
+    def settle_leaders(self):
+        """Returns the partitions once no leadership that an earlier step moved is still due to return."""
+        r = self.cluster.client("preferred-election", "--bootstrap", self.cluster.bootstrap)
+        require(r.returncode == 0, r.stdout + r.stderr)
 
-        def has_right_isr(p):
-            name = p["topic"], p["partition"]
-            return len(p["isr"]) >= MIN_ISR and (name in undecided or (victim.id in p["isr"]) == (name in copies))
+        def settled():
+            listed = self.cluster.partitions()
+            return listed and all(p["leader"] == p["replicas"][0] for p in listed) and listed
+
+        return c.wait_for("the preferred replicas lead", settled, 60, POLL_S)
+
+    def expect_stepped_down(self, victim, state, copies=()):
+        """Clients continue without the victim as a leader. It stays in the ISRs of the partitions that it @copies."""
 
         def has_stepped_down():
             view = self.cluster.get("/v1/partitions")
             return view and view["controller"] != victim.id and all(
-                p["leader"] != victim.id and has_right_isr(p) for p in view["partition_list"])
+                p["leader"] != victim.id and (victim.id in p["isr"]) == ((p["topic"], p["partition"]) in copies)
+                and len(p["isr"]) >= MIN_ISR for p in view["partition_list"])
 
         c.wait_for(f"broker {victim.id} steps down", has_stepped_down, 60, POLL_S)
         self.loaded.expect_progress()
@@ -148,12 +155,10 @@ class Sickness(Faults):
         """ZooKeeper and the clients still reach the broker."""
         broker = self.choose_role(role)
         peers = [b for b in self.cluster.brokers if b is not broker]
-        listed = c.wait_for("they are listed", self.cluster.partitions) if drop == "connections-to-it" else []
         # It can still fetch from the leaders that it knows, but the controller cannot notify it of new ones.
-        followed = {(p["topic"], p["partition"]) for p in listed if broker.id in p["isr"] and p["leader"] != broker.id}
-        # After an earlier step, leadership may be about to return. The broker may or may not learn of that in time.
-        returning = {(p["topic"], p["partition"]) for p in listed if p["leader"] != p["replicas"][0]}
+        followed = {(p["topic"], p["partition"]) for p in self.settle_leaders()
+                    if broker.id in p["isr"] and p["leader"] != broker.id}
         with {"its-packets": lambda: network.dropping([(broker, peer.host) for peer in peers]),
               "connections-to-it": lambda: network.blocking([(peer, broker) for peer in peers]),
               "its-connections": lambda: network.blocking([(broker, peer) for peer in peers])}[drop]():
-            self.expect_stepped_down(broker, "isolated", followed, returning)
+            self.expect_stepped_down(broker, "isolated", followed if drop == "connections-to-it" else ())
