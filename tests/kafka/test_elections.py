@@ -157,7 +157,8 @@ class Elections(StockKafkaCase):
         self.await_placement(1, [1, 2])
 
     def test_a_stop_under_steady_writes_is_protected_but_claims_no_count(self):
-        with KafkaLoad(self.cluster, "pair", rate=100) as load:
+        """With acks=all, each write would wait for the followers' next fetch, and the log would rest meanwhile."""
+        with KafkaLoad(self.cluster, "pair", rate=100, acks=1) as load:
             load.wait_acked(100)
             record = result_of(self.cluster[1].begin_stop("--deadline", "120s"))
         self.assertEqual([record[key] for key in ("verdict", "unprotected", "records_at_risk")],
