@@ -32,7 +32,8 @@ int64_t clock_real_ms(void)
         return read_us(CLOCK_REALTIME) / 1000;
 }
 
-#define NO_LIMIT (INT64_MAX / 2)
+#define NO_LIMIT         (INT64_MAX / 2)
+#define ORDINARY_SKEW_MS 60000 /* also allows for a slow write since the caller read the time */
 
 static _Atomic int64_t expiry_origin_ms = NO_LIMIT;
 
@@ -46,14 +47,26 @@ int64_t clock_expiry_ms(void)
         return real_ms < limit_ms ? real_ms : limit_ms;
 }
 
-int64_t clock_retention_start_ms(void)
+static int64_t later_clock_ms(int64_t real_ms)
 {
-        int64_t origin_ms = atomic_load(&expiry_origin_ms), real_ms = clock_real_ms(), second_ms;
+        int64_t origin_ms = atomic_load(&expiry_origin_ms), second_ms;
 
         if (origin_ms == CLOCK_ORIGIN_UNKNOWN || origin_ms == NO_LIMIT)
                 return real_ms;
         second_ms = origin_ms + clock_boot_ms();
         return real_ms > second_ms ? real_ms : second_ms;
+}
+
+int64_t clock_retention_start_ms(void)
+{
+        return later_clock_ms(clock_real_ms());
+}
+
+int64_t clock_unless_behind_ms(int64_t real_ms)
+{
+        int64_t later_ms = later_clock_ms(real_ms);
+
+        return later_ms - real_ms > ORDINARY_SKEW_MS ? later_ms : real_ms;
 }
 
 void clock_limit_expiry(int64_t origin_ms)

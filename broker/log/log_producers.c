@@ -41,7 +41,6 @@ int log_producers_note_in(struct producer_state **producers, const struct batch_
                 .first_sequence = b->base_sequence,
                 .offset_delta = (int32_t)(b->last_offset - b->base_offset),
                 .last_offset = b->last_offset,
-                .timestamp_ms = now_ms,
         };
         bool control = b->attributes & RECORD_ATTR_CONTROL;
         int r;
@@ -52,10 +51,13 @@ int log_producers_note_in(struct producer_state **producers, const struct batch_
                 *producers = producer_state_new();
         if (!*producers)
                 return -ENOMEM;
+        /* Dated by a clock that is behind, the producer would expire as soon as that clock is corrected.
+         * Otherwise the time stays as it is, because the response to a retry repeats it as LogAppendTime. */
+        pb.timestamp_ms = clock_unless_behind_ms(now_ms);
         if (control || b->base_sequence < 0) {
                 if (!control && !(b->attributes & RECORD_ATTR_TRANSACTIONAL))
                         return 0;
-                r = producer_state_marker(*producers, b->producer_id, b->producer_epoch, now_ms);
+                r = producer_state_marker(*producers, b->producer_id, b->producer_epoch, pb.timestamp_ms);
         } else {
                 pb.last_sequence = producer_sequence_add(pb.first_sequence, pb.offset_delta);
                 r = producer_state_update(*producers, b->producer_id, b->producer_epoch, &pb);

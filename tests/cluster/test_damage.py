@@ -11,6 +11,7 @@ import unittest
 from email.utils import parsedate_to_datetime
 
 import cluster as c
+import kafka_wire
 import txn_link as t
 import wrong_clock
 from group_link import OFFSETS_TOPIC, GroupLink, serving_coordinator
@@ -384,12 +385,48 @@ class OverTls(DamageCase):
 class WrongClock(DamageCase):
     config = {**DamageCase.config, "offsets.retention.check.interval.ms": 200}
 
-    def test_a_clock_ahead_deletes_nothing_and_retention_still_works(self):
-        victim, clock = self.cluster[1], self.dir / "clock"
+    def restart_with_own_clock(self, victim):
+        clock = self.dir / "clock"
         wrong_clock.set_offset(clock, 0)
         self.assertEqual(victim.stop(), 0)
         victim.env = wrong_clock.environment(clock)
         victim.start()
+        return clock
+
+    def await_retention_check(self, victim, name):
+        """A whole retention check lies between these two deletions."""
+        for witness in (f"expires-{name}-1", f"expires-{name}-2"):
+            self.fill(witness, [victim.id])
+            self.configure(witness, "retention.ms=1")
+            c.wait_for("retention deletes", lambda w=witness: self.stored(victim, w) == b"")
+
+    def test_a_retry_is_recognized_after_a_clock_that_was_behind_is_corrected(self):
+        victim = self.cluster[1]
+        clock = self.restart_with_own_clock(victim)
+        batch = kafka_wire.batch(producer=(77, 0, 0), timestamp=int(time.time() * 1000))
+
+        def offset_from(broker, topic):
+            with Link(broker) as link:
+                result = link.produce(topic, batch)
+            self.assertEqual(result["error"], 0, result)
+            return result["base_offset"]
+
+        self.place("once-led", [(1, 2, 3)], 2)
+        self.place("once-followed", [(2, 1)], 1)
+        self.await_retention_check(victim, "before")  # so it has read ZooKeeper's clock
+        wrong_clock.set_offset(clock, -8 * 86400)
+        c.wait_for("its clock is behind", lambda: self.clock_of(victim) < time.time() - 86400)
+        self.assertEqual([offset_from(victim, "once-led"), offset_from(self.cluster[2], "once-followed")], [0, 0])
+        wrong_clock.set_offset(clock, 0)
+        c.wait_for("its clock is right", lambda: self.clock_of(victim) > time.time() - 86400)
+        self.await_retention_check(victim, "after")
+        self.assertEqual(self.cluster[2].stop(), 0)
+        c.wait_for("it leads", lambda: (p := self.cluster.partitions("once-followed")) and p[0]["leader"] == victim.id)
+        self.assertEqual([offset_from(victim, "once-led"), offset_from(victim, "once-followed")], [0, 0])
+
+    def test_a_clock_ahead_deletes_nothing_and_retention_still_works(self):
+        victim = self.cluster[1]
+        clock = self.restart_with_own_clock(victim)
         topics = {"led": (1, 2, 3), "followed": (2, 1, 3), "single": (1,)}
         for topic, replicas in topics.items():
             self.fill(topic, replicas)
@@ -405,11 +442,7 @@ class WrongClock(DamageCase):
             else:
                 wrong_clock.set_offset(clock, 8 * 86400)
                 c.wait_for("its clock is ahead", lambda: self.clock_of(victim) > time.time() + 86400)
-            # A whole retention check lies between these two deletions.
-            for witness in (f"expires-{step}-1", f"expires-{step}-2"):
-                self.fill(witness, [1])
-                self.configure(witness, "retention.ms=1")
-                c.wait_for("retention deletes", lambda w=witness: self.stored(victim, w) == b"")
+            self.await_retention_check(victim, step)
             for topic in topics:
                 self.assertEqual(self.stored(victim, topic).count(RECORDS[1].encode()), 1, topic)
             with GroupLink(serving_coordinator(self.cluster, "g"), "g") as link:
