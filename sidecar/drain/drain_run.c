@@ -470,7 +470,8 @@ static void on_broker(const struct controller_result *res, void *userdata)
                 run->broker_message[0] = '\0';
                 ev.type = DRAIN_EV_BROKER_ANSWER;
                 ev.broker.epoch = a->epoch;
-                /* A broker that has never registered has nothing to drain, and may never be able to. */
+                /* A broker that has never registered has nothing to drain, and may never be able to. Nor
+                 * may the proof name it: a resumed drain would take it for the process of its own epoch. */
                 ev.broker.process_ms = a->epoch == DRAIN_UNKNOWN && strcmp(a->state, "starting") == 0
                                                ? 0
                                                : a->started_real_ms;
@@ -478,7 +479,7 @@ static void on_broker(const struct controller_result *res, void *userdata)
                 ev.broker.single = a->leaders_rf1;
                 ev.broker.zookeeper_down = a->zookeeper_down;
                 ev.proof.source = PROOF_SIGHTING;
-                ev.proof.seen = (struct proof_sighting){.process_ms = a->started_real_ms,
+                ev.proof.seen = (struct proof_sighting){.process_ms = ev.broker.process_ms,
                                                         .epoch = a->epoch,
                                                         .count = a->abandoned_records,
                                                         .leads = a->leaders != 0};

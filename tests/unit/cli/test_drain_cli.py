@@ -287,6 +287,28 @@ class DrainTest(SidecarCase):
         with open(self.dir + "/state/last-drain.json", encoding="utf-8") as f:
             self.assertEqual(json.load(f)["verdict"], "drained")
 
+    def resume_in_next_epoch(self, started_ms, broker_state):
+        """The sidecar last saw this process without an epoch. Returns the status of its successor's drain."""
+        self.fake(leaders=50, step=0, started_ms=7)
+        sidecar = self.sidecar()
+        self.assertEqual(self.finish(self.drain())[0], 0)
+        self.state("PUT", epoch=-1, started_ms=started_ms, broker_state=broker_state, refuse_first=1000000)
+        wait_until("it has seen the process", lambda: self.ask({"op": "status"})["status"]["proof"]["epoch"] == -1)
+        sidecar.kill()
+        sidecar.wait()
+        self.state("PUT", epoch=42, broker_state="running", refuse_first=0, drain_id="")
+        self.sidecar()
+        return wait_until("it has decided",
+                          lambda: (s := self.ask({"op": "status"})["status"])["state"] != "requesting" and s)
+
+    def test_L10_a_resumed_drain_follows_its_process_into_the_next_session(self):
+        status = self.resume_in_next_epoch(7, "running")
+        self.assertEqual((status["state"], status["epoch"]), ("draining", 42))
+
+    def test_L10_a_resumed_drain_spares_a_new_process_that_was_seen_starting(self):
+        status = self.resume_in_next_epoch(8, "starting")
+        self.assertEqual((status["state"], self.state()["drain_id"]), ("stale", ""))
+
     def test_L10_a_drain_that_was_being_undone_is_not_taken_up_again(self):
         self.fake(leaders=4, step=0)
         sidecar = self.sidecar()
