@@ -76,6 +76,19 @@ static void an_overlap_cuts_the_batch_behind_a_gap_only_if_that_batch_may_be_at_
         }
 }
 
+/* The second segment's last batch, at 16-17, follows a gap. The next segment's name vouches for it. */
+static void a_lowered_offset_at_the_start_of_a_segment_spares_the_previous_segment(void **state)
+{
+        cleanup_with(buf_donep) struct buf b = {0};
+
+        make_batch(&b, &(struct made){.base_offset = 10, .n_records = 2, .epoch = 1});
+        make_batch(&b, &(struct made){.base_offset = 16, .n_records = 2, .epoch = 1});
+        file_write(tmpdir_path(state, SECOND ".log"), b.data, b.len);
+        write_segment(state, ACTIVE ".log", 16, 17);
+        assert_recovers_to(state, 20, 20);
+        assert_int_equal(file_size(tmpdir_path(state, SECOND ".log")), b.len);
+}
+
 static void a_gap_above_the_cleaner_checkpoint_is_lost_data(void **state)
 {
         write_segment(state, SECOND ".log", 10, 15);
@@ -137,6 +150,7 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, tmpdir_teardown)
                 T(gaps_below_the_cleaner_checkpoint_are_kept_unchanged),
                 T(an_overlap_cuts_the_batch_behind_a_gap_only_if_that_batch_may_be_at_fault),
+                T(a_lowered_offset_at_the_start_of_a_segment_spares_the_previous_segment),
                 T(a_gap_above_the_cleaner_checkpoint_is_lost_data),
                 T(a_gap_from_an_unfinished_cleaner_pass_is_kept),
                 T(a_gap_from_an_interrupted_swap_is_kept),
