@@ -32,8 +32,7 @@ int64_t clock_real_ms(void)
         return read_us(CLOCK_REALTIME) / 1000;
 }
 
-#define NO_LIMIT         (INT64_MAX / 2)
-#define ORDINARY_SKEW_MS 60000 /* also allows for a slow write since the caller read the time */
+#define NO_LIMIT (INT64_MAX / 2)
 
 static _Atomic int64_t expiry_origin_ms = NO_LIMIT;
 
@@ -47,7 +46,7 @@ int64_t clock_expiry_ms(void)
         return real_ms < limit_ms ? real_ms : limit_ms;
 }
 
-static int64_t later_clock_ms(int64_t real_ms)
+int64_t clock_later_ms(int64_t real_ms)
 {
         int64_t origin_ms = atomic_load(&expiry_origin_ms), second_ms;
 
@@ -59,14 +58,7 @@ static int64_t later_clock_ms(int64_t real_ms)
 
 int64_t clock_retention_start_ms(void)
 {
-        return later_clock_ms(clock_real_ms());
-}
-
-int64_t clock_unless_behind_ms(int64_t real_ms)
-{
-        int64_t later_ms = later_clock_ms(real_ms);
-
-        return later_ms - real_ms > ORDINARY_SKEW_MS ? later_ms : real_ms;
+        return clock_later_ms(clock_real_ms());
 }
 
 void clock_limit_expiry(int64_t origin_ms)

@@ -14,7 +14,7 @@ int64_t clock_real_ms(void); /* CLOCK_REALTIME: record timestamps */
 int64_t clock_expiry_ms(void);
 /* The time to store with what expires by it: the later of CLOCK_REALTIME and that second clock. */
 int64_t clock_retention_start_ms(void);
-/* @real_ms, which was read from CLOCK_REALTIME, or the second clock if that is more than a minute later. */
-int64_t clock_unless_behind_ms(int64_t real_ms);
+/* The same for a caller that has already read CLOCK_REALTIME. */
+int64_t clock_later_ms(int64_t real_ms);
 /* A second clock showed @origin_ms at CLOCK_BOOTTIME 0. Before the first call there is no limit. */
 void clock_limit_expiry(int64_t origin_ms);

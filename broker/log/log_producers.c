@@ -43,6 +43,7 @@ int log_producers_note_in(struct producer_state **producers, const struct batch_
                 .last_offset = b->last_offset,
         };
         bool control = b->attributes & RECORD_ATTR_CONTROL;
+        int64_t active_ms;
         int r;
 
         if (b->producer_id < 0 || b->producer_epoch < 0)
@@ -51,16 +52,20 @@ int log_producers_note_in(struct producer_state **producers, const struct batch_
                 *producers = producer_state_new();
         if (!*producers)
                 return -ENOMEM;
-        /* Dated by a clock that is behind, the producer would expire as soon as that clock is corrected.
-         * Otherwise the time stays as it is, because the response to a retry repeats it as LogAppendTime. */
-        pb.timestamp_ms = clock_unless_behind_ms(now_ms);
+        /* Dated by a clock that is behind, the producer would expire as soon as that clock is corrected. */
+        active_ms = clock_later_ms(now_ms);
         if (control || b->base_sequence < 0) {
                 if (!control && !(b->attributes & RECORD_ATTR_TRANSACTIONAL))
                         return 0;
-                r = producer_state_marker(*producers, b->producer_id, b->producer_epoch, pb.timestamp_ms);
+                r = producer_state_marker(*producers, b->producer_id, b->producer_epoch, active_ms);
         } else {
                 pb.last_sequence = producer_sequence_add(pb.first_sequence, pb.offset_delta);
+                /* Snapshots keep only the batch's time, but the response to a retry must repeat a
+                 * LogAppendTime. */
+                pb.timestamp_ms = b->attributes & RECORD_ATTR_LOG_APPEND_TIME ? now_ms : active_ms;
                 r = producer_state_update(*producers, b->producer_id, b->producer_epoch, &pb);
+                if (r == 0 && pb.timestamp_ms != active_ms)
+                        producer_state_set_last_append(*producers, b->producer_id, active_ms);
         }
         if (r == 0 && b->marker != MARKER_NONE)
                 producer_state_end_txn(*producers, b->producer_id, b->coordinator_epoch, b->last_offset);

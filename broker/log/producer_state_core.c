@@ -342,6 +342,14 @@ int producer_state_update(struct producer_state *s, int64_t producer_id, int16_t
         return r;
 }
 
+void producer_state_set_last_append(struct producer_state *s, int64_t producer_id, int64_t now_ms)
+{
+        struct producer *p = map_get_int(s->by_id, producer_id);
+
+        if (p)
+                p->last_append_ms = now_ms;
+}
+
 int producer_state_marker(struct producer_state *s, int64_t producer_id, int16_t epoch, int64_t now_ms)
 {
         struct producer *p;

@@ -63,6 +63,8 @@ int producer_state_check(const struct producer_state *s, int64_t producer_id, in
  * -ENOMEM: call producer_state_reserve() first. */
 int producer_state_update(struct producer_state *s, int64_t producer_id, int16_t epoch,
                           const struct producer_batch *b) must_check;
+/* Follows an update of that producer, which then expires by @now_ms instead of its batch's timestamp. */
+void producer_state_set_last_append(struct producer_state *s, int64_t producer_id, int64_t now_ms);
 /* After this the next producer_state_update() of @producer_id cannot fail. */
 int producer_state_reserve(struct producer_state *s, int64_t producer_id) must_check;
 /* A transaction marker: carries the epoch and no sequence. */

@@ -129,11 +129,9 @@ int replica_producers_on_timer(struct loop *l, void *userdata)
 
         (void)l;
         if (producer_budget_needs_trim(budget) && replica_snapshot(m, &s) == 0) {
-                int64_t now_ms = clock_unless_behind_ms(clock_real_ms()); /* as appends are dated */
-
                 atomic_store(&budget->n_logs, (int64_t)s.n);
                 /* An idle producer has no batch left to retry, so forgetting it cannot cause a duplicate. */
-                metric_add(&idle_evictions, trim(&s, now_ms - PRODUCER_IDLE_MS));
+                metric_add(&idle_evictions, trim(&s, clock_retention_start_ms() - PRODUCER_IDLE_MS));
                 (void)trim(&s, INT64_MAX);
                 replica_snapshot_free(&s);
         }

@@ -405,24 +405,31 @@ class WrongClock(DamageCase):
         clock = self.restart_with_own_clock(victim)
         batch = kafka_wire.batch(producer=(77, 0, 0), timestamp=int(time.time() * 1000))
 
-        def offset_from(broker, topic):
+        def send(broker, topic):
             with Link(broker) as link:
                 result = link.produce(topic, batch)
-            self.assertEqual(result["error"], 0, result)
-            return result["base_offset"]
+            self.assertEqual((result["error"], result["base_offset"]), (0, 0), topic)
+            return result
 
         self.place("once-led", [(1, 2, 3)], 2)
+        self.place("once-stamped", [(1, 2, 3)], 2)
+        self.configure("once-stamped", "message.timestamp.type=LogAppendTime,retention.ms=-1")
         self.place("once-followed", [(2, 1)], 1)
-        self.await_retention_check(victim, "before")  # so it has read ZooKeeper's clock
+        self.await_retention_check(victim, "before")  # so it has read ZooKeeper's clock and the settings
         wrong_clock.set_offset(clock, -8 * 86400)
         c.wait_for("its clock is behind", lambda: self.clock_of(victim) < time.time() - 86400)
-        self.assertEqual([offset_from(victim, "once-led"), offset_from(self.cluster[2], "once-followed")], [0, 0])
+        send(victim, "once-led")
+        send(self.cluster[2], "once-followed")
+        stamped = send(victim, "once-stamped")
+        self.assertGreater(stamped["log_append_time"], 0)
         wrong_clock.set_offset(clock, 0)
         c.wait_for("its clock is right", lambda: self.clock_of(victim) > time.time() - 86400)
         self.await_retention_check(victim, "after")
         self.assertEqual(self.cluster[2].stop(), 0)
         c.wait_for("it leads", lambda: (p := self.cluster.partitions("once-followed")) and p[0]["leader"] == victim.id)
-        self.assertEqual([offset_from(victim, "once-led"), offset_from(victim, "once-followed")], [0, 0])
+        send(victim, "once-led")
+        send(victim, "once-followed")
+        self.assertEqual(send(victim, "once-stamped"), stamped)
 
     def test_a_clock_ahead_deletes_nothing_and_retention_still_works(self):
         victim = self.cluster[1]

@@ -246,8 +246,7 @@ def produce_answer(version, r):
     out = {}
 
     def partition(topic):
-        p, error, base = r.i32(), r.i16(), r.i64()
-        r.i64()
+        p, error, base, append_time = r.i32(), r.i16(), r.i64(), r.i64()
         start = r.i64() if version >= 5 else None
         message = None
         if version >= 8:
@@ -258,7 +257,8 @@ def produce_answer(version, r):
             if tag == 0:
                 leader = struct.unpack(">ii", raw[:8])
         out.setdefault((topic, p), []).append(
-            {"error": error, "base_offset": base, "log_start": start, "message": message, "leader": leader}
+            {"error": error, "base_offset": base, "log_start": start, "message": message, "leader": leader,
+             "log_append_time": append_time}
         )
 
     def topic():
