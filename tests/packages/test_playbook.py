@@ -171,10 +171,19 @@ class EarlierCluster(PlaybookCase):
     def hosts_with(self, script):
         return [i for i in self.machines if self.on(i, script, check=False).returncode == 0]
 
+    def votes(self, i):
+        ask = f"exec 3<>/dev/tcp/127.0.0.1/{12180 + i}; echo srvr >&3; timeout 10 cat <&3"
+        return "\nMode: " in self.on(i, ask, check=False).stdout
+
     def fail_at_the_first_host(self):
+        """The first playbook's servers tell their peers to connect to 127.0.1.1, so one that starts late may never
+        join. The play restarts such a server before any host's turn."""
         self.offer(debs.built())
-        self.assertIn("num.partitions",
-                      self.assert_restarts([1, 0], stepdown_settings={"num.partition": 2}, fails=True))
+        absent = {i for i in (2, 3) if not self.votes(i)}
+        servers, brokers = self.pids("zookeeper"), self.pids("stepdown-broker")
+        self.assertIn("num.partitions", self.play(stepdown_settings={"num.partition": 2}, fails=True))
+        self.assertEqual({machine for machine, _ in servers - self.pids("zookeeper")} - absent, {1})
+        self.assertEqual(self.pids("stepdown-broker"), brokers)
         self.assertEqual(self.hosts_with("dpkg-query --show stepdown-broker | grep '~1'"), [2, 3])
         self.play(stepdown_zookeeper_settings={"syncLimit": "10s"}, stepdown_deadline_seconds=15, fails=True)
         self.assertEqual(self.hosts_with("grep =10s /etc/zookeeper/conf/zoo.cfg"), [1])
