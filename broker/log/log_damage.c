@@ -285,6 +285,39 @@ static bool may_have_gaps(const struct partition_log *l)
         return atomic_load(&l->clean_offset) > 0 || log_has_gaps_mark(l);
 }
 
+void log_note_overlap(struct partition_log *l, const struct segment *s, struct batch_cursor *c,
+                      const struct batch_meta *b)
+{
+        size_t after = segment_list_floor(&l->segments, s->base_offset) + 1;
+        struct batch_meta next;
+
+        l->overlap = (struct log_overlap){b->base_offset, b->last_offset, -1};
+        if (batch_cursor_next(c, &next) > 0)
+                l->overlap.next_offset = next.base_offset;
+        else if (after < l->segments.n)
+                l->overlap.next_offset = l->segments.items[after]->base_offset;
+}
+
+/* No bit flips in a file's name, so it counts as a batch that has no room to move. */
+void log_note_overlapping_segment(struct partition_log *l, const struct segment *s)
+{
+        l->overlap = (struct log_overlap){s->base_offset, s->base_offset, s->base_offset + 1};
+}
+
+/* Either of two overlapping batches may have the wrong offset. A leader cannot fetch @last again, so it is
+ * blamed only if it fits before the other batch, and that one does not fit behind it. */
+static bool overlap_proves_raised(const struct partition_log *l, const struct batch_meta *last,
+                                  int64_t expected, bool clean)
+{
+        const struct log_overlap *o = &l->overlap;
+        /* After a clean shutdown, the recovery point is the log's end. */
+        int64_t next = o->next_offset < 0 && clean ? l->synced_end : o->next_offset;
+        bool fits_before = expected + (last->last_offset - last->base_offset) < o->base_offset;
+        bool knows_next = next > o->last_offset;
+
+        return fits_before && knows_next && next - (o->last_offset - o->base_offset + 1) <= last->last_offset;
+}
+
 /* @expected: where the batch before @last ends. A gap alone proves nothing if compaction may have left it. */
 static bool offset_is_wrong(const struct partition_log *l, const struct batch_meta *last, int64_t expected,
                             bool clean)
@@ -295,10 +328,8 @@ static bool offset_is_wrong(const struct partition_log *l, const struct batch_me
          * checkpoint may predate a truncation, behind which a follower has fetched a compacted log's gap. */
         bool leaps_recovery_point = has_gap && expected < l->synced_end &&
                                     last->last_offset >= l->synced_end && (clean || !may_have_gaps(l));
-        /* Compaction explains a gap before a batch, but not together with an overlap behind it. If the batch
-         * would overlap the next one even without the gap, however, it is the next one that is wrong. */
-        bool overlaps_next =
-                has_gap && expected + (last->last_offset - last->base_offset) < l->overlap_offset;
+        /* Compaction explains a gap before a batch, but not an overlap behind it. */
+        bool overlaps_next = has_gap && overlap_proves_raised(l, last, expected, clean);
 
         return one_bit_off || leaps_recovery_point || overlaps_next;
 }

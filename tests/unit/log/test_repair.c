@@ -395,6 +395,28 @@ static void a_batch_raised_to_the_offset_of_the_last_one_does_not_replace_it(voi
         pair_close(&p);
 }
 
+/* The gap before the last two batches is real, and the last one was lowered into its predecessor. */
+static void a_lowered_last_batch_spares_its_predecessor_after_a_clean_shutdown(void **state)
+{
+        cleanup_with(buf_donep) struct buf batches = {0};
+        struct log_append_info info;
+        struct batch_meta b;
+        struct pair p;
+
+        pair_open(&p, state, false);
+        make_batch(&batches, &(struct made){.base_offset = 128, .n_records = 2, .epoch = 4});
+        make_batch(&batches, &(struct made){.base_offset = 130, .n_records = 2, .epoch = 4});
+        assert_int_equal(partition_log_append_follower(p.log, batches.data, batches.len, &info), 0);
+        assert_int_equal(segment_locate(log_active(p.log), 130, &b), 0);
+        assert_int_equal(log_active(p.log)->base_offset, p.bases[p.n - 1]);
+        stop(&p, STOPPED);
+        (void)unlink(file_of(&p, p.n - 1, ".index")); /* so that the start reads both batches */
+        flip(file_of(&p, p.n - 1, ".log"), (b.position + 7) * 8 + 1);
+        p.log = open_log(p.dir, &p.config, 132, true);
+        assert_int_equal(partition_log_end_offset(p.log), 130);
+        pair_close(&p);
+}
+
 static void damage_is_remembered_across_restarts(void **state)
 {
         struct pair p;
@@ -783,6 +805,7 @@ int main(void)
                 TEST(recovery_keeps_no_batch_with_a_flipped_offset_or_epoch),
                 TEST(recovery_keeps_no_batch_with_a_raised_offset_in_a_compacted_log),
                 TEST(a_batch_raised_to_the_offset_of_the_last_one_does_not_replace_it),
+                TEST(a_lowered_last_batch_spares_its_predecessor_after_a_clean_shutdown),
                 TEST(damage_is_remembered_across_restarts),
                 TEST(a_lost_start_is_found_without_the_epoch_checkpoint),
                 TEST(a_lost_start_inside_a_batch_is_restored),
