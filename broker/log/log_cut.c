@@ -60,3 +60,16 @@ int64_t partition_log_take_committed_end(struct partition_log *l)
         l->committed_end = 0;
         return end;
 }
+
+int64_t partition_log_trusted_end(const struct partition_log *l)
+{
+        return MAX(MIN(l->suspect_offset, partition_log_end_offset(l)), partition_log_start_offset(l));
+}
+
+int64_t partition_log_take_trusted_end(struct partition_log *l)
+{
+        int64_t end = partition_log_trusted_end(l);
+
+        l->suspect_offset = INT64_MAX;
+        return end;
+}

@@ -285,39 +285,6 @@ static bool may_have_gaps(const struct partition_log *l)
         return atomic_load(&l->clean_offset) > 0 || log_has_gaps_mark(l);
 }
 
-void log_note_overlap(struct partition_log *l, const struct segment *s, struct batch_cursor *c,
-                      const struct batch_meta *b)
-{
-        size_t after = segment_list_floor(&l->segments, s->base_offset) + 1;
-        struct batch_meta next;
-
-        l->overlap = (struct log_overlap){b->base_offset, b->last_offset, -1};
-        if (batch_cursor_next(c, &next) > 0)
-                l->overlap.next_offset = next.base_offset;
-        else if (after < l->segments.n)
-                l->overlap.next_offset = l->segments.items[after]->base_offset;
-}
-
-/* No bit flips in a file's name, so it counts as a batch that has no room to move. */
-void log_note_overlapping_segment(struct partition_log *l, const struct segment *s)
-{
-        l->overlap = (struct log_overlap){s->base_offset, s->base_offset, s->base_offset + 1};
-}
-
-/* Either of two overlapping batches may have the wrong offset. A leader cannot fetch @last again, so it is
- * blamed only if it fits before the other batch, and that one does not fit behind it. */
-static bool overlap_proves_raised(const struct partition_log *l, const struct batch_meta *last,
-                                  int64_t expected, bool clean)
-{
-        const struct log_overlap *o = &l->overlap;
-        /* After a clean shutdown, the recovery point is the log's end. */
-        int64_t next = o->next_offset < 0 && clean ? l->synced_end : o->next_offset;
-        bool fits_before = expected + (last->last_offset - last->base_offset) < o->base_offset;
-        bool knows_next = next > o->last_offset;
-
-        return fits_before && knows_next && next - (o->last_offset - o->base_offset + 1) <= last->last_offset;
-}
-
 /* @expected: where the batch before @last ends. A gap alone proves nothing if compaction may have left it. */
 static bool offset_is_wrong(const struct partition_log *l, const struct batch_meta *last, int64_t expected,
                             bool clean)
@@ -328,10 +295,16 @@ static bool offset_is_wrong(const struct partition_log *l, const struct batch_me
          * checkpoint may predate a truncation, behind which a follower has fetched a compacted log's gap. */
         bool leaps_recovery_point = has_gap && expected < l->synced_end &&
                                     last->last_offset >= l->synced_end && (clean || !may_have_gaps(l));
-        /* Compaction explains a gap before a batch, but not an overlap behind it. */
-        bool overlaps_next = has_gap && overlap_proves_raised(l, last, expected, clean);
 
-        return one_bit_off || leaps_recovery_point || overlaps_next;
+        return one_bit_off || leaps_recovery_point;
+}
+
+/* A gap before a batch and an overlap behind it: its offset was raised, or the next one's was lowered. If the
+ * two would overlap even without the gap, it is certainly the next one that is wrong. */
+static bool offset_is_suspect(const struct partition_log *l, const struct batch_meta *last, int64_t expected)
+{
+        return last->base_offset > expected &&
+               expected + (last->last_offset - last->base_offset) < l->overlap_offset;
 }
 
 /* The checkpoint is written before an epoch's first batch. */
@@ -353,10 +326,16 @@ int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *sto
         if (s->size == 0 || segment_locate(s, atomic_load(&l->end_offset) - 1, &last) < 0 ||
             segment_end_before(s, last.position, last.base_offset, &expected) < 0)
                 return 0;
-        if (!offset_is_wrong(l, &last, expected, clean) && !epoch_is_wrong(stored, &last))
+        bool is_wrong = offset_is_wrong(l, &last, expected, clean) || epoch_is_wrong(stored, &last);
+
+        if (!is_wrong && !offset_is_suspect(l, &last, expected))
                 return 0;
         if (expected < l->synced_end)
                 log_save_cut(s, last.position, expected);
+        if (!is_wrong) {
+                l->suspect_offset = expected;
+                return 0;
+        }
         slog_warning("log-cut", "truncated the log at a batch with a wrong offset or leader epoch",
                      SL_STR("dir", l->dir), SL_INT("end_offset", expected), SL_INT("bytes_cut", last.size),
                      SL_INT("segments_deleted", 0));

@@ -31,14 +31,8 @@ int log_insert_placeholder(struct partition_log *l, size_t at, int64_t base_offs
         must_check;
 /* Whether @b has the right CRC, and the leader epoch that @epochs have for its offsets. */
 bool log_batch_is_sound(const struct record_batch *b, const struct epoch_cache *epochs);
-/* During recovery: remembers for log_drop_flipped_tail() that @b, which @c has just read from @s, begins
- * before the end of the previous batch. Advances @c. */
-void log_note_overlap(struct partition_log *l, const struct segment *s, struct batch_cursor *c,
-                      const struct batch_meta *b);
-/* The same if the base offset in the name of @s does. */
-void log_note_overlapping_segment(struct partition_log *l, const struct segment *s);
-/* After recovery: truncates the last batch if its base offset or leader epoch is evidently corrupt.
- * @stored: the epoch checkpoint. @clean: the shutdown was clean. */
+/* After recovery: truncates the last batch if its base offset or leader epoch is evidently corrupt, or
+ * notes it as suspect (log_cut.h). @stored: the epoch checkpoint. @clean: the shutdown was clean. */
 int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *stored, bool clean) must_check;
 /* After recovery: marks the last batch as damaged if the epoch checkpoint contradicts it. */
 void log_check_last_epoch(struct partition_log *l);

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/parse.h"
 #include "base/slog.h"
+#include "log/log_cut.h"
 #include "log/log_producers.h"
 #include "log/log_dir.h"
 #include "log/partition_log_internal.h"
@@ -203,7 +204,7 @@ static int load_one(const struct log_manager *m, struct managed_log *l)
                 r = partition_log_restore_start(l->log, saved->at[CHECKPOINT_START]);
         if (r < 0)
                 return r;
-        l->hw = saved ? MIN(saved->at[CHECKPOINT_HW], partition_log_end_offset(l->log)) : 0; /* KAFKA-539 */
+        l->hw = saved ? MIN(saved->at[CHECKPOINT_HW], partition_log_trusted_end(l->log)) : 0; /* KAFKA-539 */
         l->log->committed_end = saved ? saved->at[CHECKPOINT_HW] : 0;
         l->continuity.damaged = l->log->committed_end > l->hw;
         return log_load_purge(l->log, l->hw);

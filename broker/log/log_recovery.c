@@ -100,8 +100,7 @@ static int restore_indexes(struct partition_log *l, const struct log_dir_listing
 
 static int check_batch(struct scan *sc, struct segment *s, struct batch_cursor *c, const struct batch_meta *b)
 {
-        if (b->base_offset < sc->end)
-                log_note_overlap(sc->l, s, c, b);
+        sc->l->overlap_offset = b->base_offset < sc->end ? b->base_offset : 0;
         if (b->base_offset < sc->end || b->last_offset - s->base_offset > INT32_MAX)
                 return -EBADMSG;
         /* Bytes of before a truncation, which was not on disk yet. */
@@ -250,8 +249,7 @@ static int scan_segments(struct scan *sc, size_t first)
                         r = skip_gap(sc, s->base_offset);
                 if (r < 0)
                         return r;
-                if (i > first && s->base_offset < sc->end)
-                        log_note_overlapping_segment(l, s);
+                l->overlap_offset = i > first && s->base_offset < sc->end ? s->base_offset : 0;
                 if (i > first && s->base_offset != sc->end)
                         break; /* what stood between is lost */
                 if (i > first)
@@ -573,7 +571,7 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
         /* A clean shutdown's snapshot vouches for the end offset, and its epochs were not taken from the
          * batches. After an overlap, however, a raised batch may end at just that offset. */
         if (r == 0 && files.n_segments > 0 &&
-            (l->overlap.base_offset > 0 || !(clean && l->snapshot_offset == atomic_load(&l->end_offset))))
+            (l->overlap_offset > 0 || !(clean && l->snapshot_offset == atomic_load(&l->end_offset))))
                 r = log_drop_flipped_tail(l, &stored, clean);
         if (r == 0)
                 r = log_load_damage(l, &files, known_start, clean);

@@ -261,7 +261,7 @@ static int log_new(const char *dir, const struct log_config *config, struct part
         atomic_init(&l->held_offset, INT64_MAX);
         atomic_init(&l->recompact_offset, INT64_MAX);
         atomic_init(&l->refilled_offset, -1);
-        l->shared_offset = INT64_MAX;
+        l->shared_offset = l->suspect_offset = INT64_MAX;
         (void)pthread_mutex_init(&l->lock, NULL); /* these cannot fail on Linux */
         (void)pthread_mutex_init(&l->naming, NULL);
         (void)pthread_mutex_init(&l->purge_lock, NULL);

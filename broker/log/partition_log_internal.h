@@ -28,12 +28,6 @@ struct segment_list {
         size_t n, cap;
 };
 
-/* The batch that the load cut because it overlapped the previous one. All zero: there was none. */
-struct log_overlap {
-        int64_t base_offset, last_offset;
-        int64_t next_offset; /* where the batch or segment behind it began; -1: unknown */
-};
-
 struct partition_log {
         atomic_int refs;
         char *dir;
@@ -82,7 +76,9 @@ struct partition_log {
         /* The checkpointed recovery point and high watermark at the load. */
         int64_t synced_end, committed_end;
         int64_t loaded_end; /* the end offset after the load */
-        struct log_overlap overlap;
+        /* The base offset of the batch that the load cut because it overlapped the previous one, or 0. */
+        int64_t overlap_offset;
+        int64_t suspect_offset; /* the end offset without the suspect batch (log_cut.h); INT64_MAX: none */
 
         atomic_bool has_set_aside;
         /* It was set aside in this broker epoch, and is whole again at this end offset; -1: it was not. */

@@ -353,6 +353,9 @@ static int apply_locked(struct partition *p, const struct partition_assignment *
         if (!replicas)
                 return -ENOMEM;
         memcpy(replicas, a->replicas, (size_t)a->n_replicas * sizeof(int32_t));
+        r = a->leader >= 0 ? partition_settle_suspect_batch(p, leads) : 0;
+        if (r < 0)
+                return r;
         if (leads) {
                 r = begin_leading(p, a, lease, now_ms, effects);
                 if (r < 0)

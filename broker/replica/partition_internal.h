@@ -40,6 +40,11 @@ int16_t partition_marker_error(const struct partition *p, const struct marker_wr
 /* KIP-320: -1 is not checked. */
 int16_t partition_epoch_error(const struct partition *p, int32_t current_leader_epoch);
 
+/* --- partition_follow.c --- */
+/* Under the lock, when the partition has a leader: a follower truncates the batch that recovery found suspect
+ * (log/log_cut.h), and a leader keeps it. -errno. */
+int partition_settle_suspect_batch(struct partition *p, bool leads) must_check;
+
 /* --- partition_load.c --- */
 /* Sets `load` and `load_bytes`. */
 void partition_load_state(const struct partition *p, int64_t offset, struct partition_fetch_state *ret);

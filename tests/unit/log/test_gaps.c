@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "log/log_cut.h"
+
 #define FIRST  "t-0/00000000000000000000"
 #define SECOND "t-0/00000000000000000010"
 #define ACTIVE "t-0/00000000000000000020"
@@ -58,62 +60,28 @@ static void gaps_below_the_cleaner_checkpoint_are_kept_unchanged(void **state)
         assert_int_equal(file_size(tmpdir_path(state, SECOND ".log")), 0);
 }
 
-static void write_pairs(void **state, const char *name, const int64_t *offsets, size_t n)
+/* The batch at 26-27 follows a gap from 22. Its true offset can be lower only if the next one leaves room. */
+static void an_overlap_makes_the_batch_behind_a_gap_suspect_only_if_it_may_be_at_fault(void **state)
 {
-        cleanup_with(buf_donep) struct buf b = {0};
-
-        for (size_t i = 0; i < n; i++)
-                make_batch(&b, &(struct made){.base_offset = offsets[i], .n_records = 2, .epoch = 1});
-        file_write(tmpdir_path(state, name), b.data, b.len);
-}
-
-/* The batch at 26-27 follows a gap from 22. It is at fault if it fits before the second one, and the second
- * one has no room between it and the third. */
-static void an_overlap_cuts_the_batch_behind_a_gap_only_if_that_batch_is_at_fault(void **state)
-{
+        struct log_config c = small_config();
         static const struct {
-                int64_t second, third, end;
-        } cases[] = {{INT64_MIN + 28, 30, 28},
-                     {0, 2, 28},
-                     {23, 25, 28},
-                     {24, 26, 22},
-                     {24, 29, 22},
-                     {24, 30, 28},
-                     {27, 29, 22},
-                     {27, 30, 28},
-                     {24, 0, 28},
-                     {28, 30, 32}};
+                int64_t next, trusted_end;
+        } cases[] = {{INT64_MIN + 28, 28}, {0, 28}, {12, 28}, {23, 28}, {24, 22}, {27, 22}, {28, 30}};
 
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-                write_pairs(state, ACTIVE ".log", (const int64_t[]){20, 26, cases[i].second, cases[i].third},
-                            4);
-                assert_recovers_to(state, 20, cases[i].end);
+                const int64_t offsets[] = {20, 26, cases[i].next};
+                cleanup_with(buf_donep) struct buf b = {0};
+                struct partition_log *l = NULL;
+
+                for (size_t k = 0; k < ARRAY_SIZE(offsets); k++)
+                        make_batch(&b, &(struct made){.base_offset = offsets[k], .n_records = 2, .epoch = 1});
+                file_write(tmpdir_path(state, ACTIVE ".log"), b.data, b.len);
+                assert_int_equal(
+                        partition_log_open_compacted(tmpdir_path(state, "t-0"), &c, 0, 20, false, &l), 0);
+                assert_int_equal(partition_log_trusted_end(l), cases[i].trusted_end);
+                assert_int_equal(partition_log_end_offset(l), MAX(cases[i].trusted_end, 28));
+                partition_log_unref(l);
         }
-}
-
-/* The lowered batch is followed by another batch, by another segment, or by nothing. */
-static void a_lowered_offset_never_costs_the_previous_batch(void **state)
-{
-        for (int64_t offset = 28; offset < 34; offset++)
-                for (int64_t lowered = 20; lowered < 28; lowered++) {
-                        const int64_t offsets[] = {20, 26, lowered, offset + 2};
-                        char next[64];
-
-                        (void)snprintf(next, sizeof(next), "t-0/%020d.log", (int)offset + 2);
-                        write_pairs(state, ACTIVE ".log", offsets, 4);
-                        assert_recovers_to(state, 20, 28);
-                        write_pairs(state, ACTIVE ".log", offsets, 3);
-                        write_pairs(state, next, &offsets[3], 1);
-                        assert_recovers_to(state, 20, 28);
-                        write_pairs(state, ACTIVE ".log", offsets, 3);
-                        assert_recovers_to(state, 20, 28);
-                }
-}
-
-static void the_next_segment_vouches_for_a_segments_last_batch(void **state)
-{
-        write_pairs(state, SECOND ".log", (const int64_t[]){10, 24, 18}, 3);
-        assert_recovers_to(state, 20, 12);
 }
 
 /* The second segment's last batch, at 16-17, follows a gap. The next segment's name vouches for it. */
@@ -189,9 +157,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, tmpdir_teardown)
                 T(gaps_below_the_cleaner_checkpoint_are_kept_unchanged),
-                T(an_overlap_cuts_the_batch_behind_a_gap_only_if_that_batch_is_at_fault),
-                T(a_lowered_offset_never_costs_the_previous_batch),
-                T(the_next_segment_vouches_for_a_segments_last_batch),
+                T(an_overlap_makes_the_batch_behind_a_gap_suspect_only_if_it_may_be_at_fault),
                 T(a_lowered_offset_at_the_start_of_a_segment_spares_the_previous_segment),
                 T(a_gap_above_the_cleaner_checkpoint_is_lost_data),
                 T(a_gap_from_an_unfinished_cleaner_pass_is_kept),

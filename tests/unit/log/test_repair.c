@@ -9,6 +9,7 @@
 
 #include "base/slog.h"
 #include "log/log_compaction.h"
+#include "log/log_cut.h"
 #include "log/log_damage.h"
 #include "log/log_manager.h"
 #include "log/log_reindex.h"
@@ -349,7 +350,7 @@ static void recovery_keeps_no_batch_with_a_flipped_offset_or_epoch(void **state)
 }
 
 /* In a compacted log, a raised offset looks like a gap, until what follows the batch contradicts it. */
-static void recovery_keeps_no_batch_with_a_raised_offset_in_a_compacted_log(void **state)
+static void recovery_trusts_no_batch_with_a_raised_offset_in_a_compacted_log(void **state)
 {
         enum place { INSIDE_A_SEGMENT, END_OF_A_SEGMENT, END_OF_THE_LOG, N_PLACES };
 
@@ -370,7 +371,7 @@ static void recovery_keeps_no_batch_with_a_raised_offset_in_a_compacted_log(void
                         stop(&p, is_last ? STOPPED : CRASHED);
                         flip(file_of(&p, segment, ".log"), (b.position + 7) * 8 + bit);
                         p.log = open_log(p.dir, &p.config, is_last ? end : 0, is_last);
-                        assert_int_equal(partition_log_end_offset(p.log), b.base_offset);
+                        assert_int_equal(partition_log_trusted_end(p.log), b.base_offset);
                         pair_close(&p);
                 }
 }
@@ -391,29 +392,7 @@ static void a_batch_raised_to_the_offset_of_the_last_one_does_not_replace_it(voi
         (void)unlink(file_of(&p, p.n - 1, ".index")); /* so that the start reads both batches */
         flip(file_of(&p, p.n - 1, ".log"), (b.position + 7) * 8 + 1);
         p.log = open_log(p.dir, &p.config, end, true);
-        assert_int_equal(partition_log_end_offset(p.log), b.base_offset);
-        pair_close(&p);
-}
-
-/* The gap before the last two batches is real, and the last one was lowered into its predecessor. */
-static void a_lowered_last_batch_spares_its_predecessor_after_a_clean_shutdown(void **state)
-{
-        cleanup_with(buf_donep) struct buf batches = {0};
-        struct log_append_info info;
-        struct batch_meta b;
-        struct pair p;
-
-        pair_open(&p, state, false);
-        make_batch(&batches, &(struct made){.base_offset = 128, .n_records = 2, .epoch = 4});
-        make_batch(&batches, &(struct made){.base_offset = 130, .n_records = 2, .epoch = 4});
-        assert_int_equal(partition_log_append_follower(p.log, batches.data, batches.len, &info), 0);
-        assert_int_equal(segment_locate(log_active(p.log), 130, &b), 0);
-        assert_int_equal(log_active(p.log)->base_offset, p.bases[p.n - 1]);
-        stop(&p, STOPPED);
-        (void)unlink(file_of(&p, p.n - 1, ".index")); /* so that the start reads both batches */
-        flip(file_of(&p, p.n - 1, ".log"), (b.position + 7) * 8 + 1);
-        p.log = open_log(p.dir, &p.config, 132, true);
-        assert_int_equal(partition_log_end_offset(p.log), 130);
+        assert_int_equal(partition_log_trusted_end(p.log), b.base_offset);
         pair_close(&p);
 }
 
@@ -803,9 +782,8 @@ int main(void)
                 TEST(a_flipped_bit_anywhere_in_a_batch_is_repaired),
                 TEST(a_flipped_timestamp_does_not_keep_the_active_segment_from_rolling),
                 TEST(recovery_keeps_no_batch_with_a_flipped_offset_or_epoch),
-                TEST(recovery_keeps_no_batch_with_a_raised_offset_in_a_compacted_log),
+                TEST(recovery_trusts_no_batch_with_a_raised_offset_in_a_compacted_log),
                 TEST(a_batch_raised_to_the_offset_of_the_last_one_does_not_replace_it),
-                TEST(a_lowered_last_batch_spares_its_predecessor_after_a_clean_shutdown),
                 TEST(damage_is_remembered_across_restarts),
                 TEST(a_lost_start_is_found_without_the_epoch_checkpoint),
                 TEST(a_lost_start_inside_a_batch_is_restored),

@@ -6,7 +6,7 @@ endforeach
 replica_testing = static_library('replica_testing', 'replica_testing.c', dependencies: [replica_dep, cmocka_dep])
 replica_testing_dep = declare_dependency(link_with: replica_testing, dependencies: [replica_dep, cmocka_dep])
 
-foreach name : ['delete_records', 'fetch_session', 'partition', 'replica_limits', 'replica_manager', 'replica_races', 'replica_serve', 'throttle']
+foreach name : ['delete_records', 'fetch_session', 'partition', 'replica_limits', 'replica_manager', 'replica_races', 'replica_serve', 'suspect_batch', 'throttle']
     exe = executable('test_' + name, 'test_@0@.c'.format(name), dependencies: replica_testing_dep)
     test('replica/' + name, exe, suite: 'unit', protocol: 'exitcode')
 endforeach
