@@ -204,9 +204,9 @@ static int load_one(const struct log_manager *m, struct managed_log *l)
                 r = partition_log_restore_start(l->log, saved->at[CHECKPOINT_START]);
         if (r < 0)
                 return r;
-        l->hw = saved ? MIN(saved->at[CHECKPOINT_HW], partition_log_trusted_end(l->log)) : 0; /* KAFKA-539 */
+        l->hw = saved ? MIN(saved->at[CHECKPOINT_HW], partition_log_end_offset(l->log)) : 0; /* KAFKA-539 */
         l->log->committed_end = saved ? saved->at[CHECKPOINT_HW] : 0;
-        l->continuity.damaged = l->log->committed_end > l->hw;
+        l->continuity.damaged = l->log->committed_end > partition_log_trusted_end(l->log);
         return log_load_purge(l->log, l->hw);
 }
 

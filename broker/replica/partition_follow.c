@@ -58,7 +58,7 @@ void partition_report_log(struct partition *p, struct log_report *ret)
         pthread_mutex_lock(&p->lock);
         ret->end_offset = partition_log_trusted_end(p->log); /* a raised offset must win no election */
         ret->last_epoch = partition_log_epoch_for_offset(p->log, ret->end_offset);
-        ret->high_watermark = p->hw;
+        ret->high_watermark = MIN(p->hw, ret->end_offset);
         pthread_mutex_unlock(&p->lock);
 }
 
@@ -117,7 +117,10 @@ int partition_settle_suspect_batch(struct partition *p, bool leads)
         int64_t end = partition_log_take_trusted_end(p->log);
 
         /* A leader may have the only copy. A follower would never notice that the batch is misplaced. */
-        return leads || end == partition_log_end_offset(p->log) ? 0 : truncate_locked(p, end);
+        if (leads || end == partition_log_end_offset(p->log))
+                return 0;
+        p->hw = MIN(p->hw, end);
+        return truncate_locked(p, end);
 }
 
 static int restart_locked(struct partition *p, int64_t offset)

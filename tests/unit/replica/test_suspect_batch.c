@@ -25,7 +25,7 @@ static void write_file(const struct node *n, const char *name, const void *data,
 static int setup(void **state)
 {
         static const int64_t offsets[] = {0, 4, 2};
-        static const char high_watermark[] = "0\n1\n" TOPIC " 0 3\n";
+        static const char high_watermark[] = "0\n1\n" TOPIC " 0 6\n";
         cleanup_with(buf_donep) struct buf batches = {0};
 
         assert_int_equal(node_setup(state), 0);
@@ -66,6 +66,15 @@ static void a_leader_keeps_the_suspect_batch_also_when_it_follows_later(void **s
         assert_int_equal(end_offset_under(*state, 2, 4), SUSPECT_END + 1);
 }
 
+static void a_leader_serves_the_suspect_batch_without_its_followers(void **state)
+{
+        struct replica_info i;
+
+        assert_int_equal(end_offset_under(*state, 1, 2), SUSPECT_END);
+        info(*state, 0, &i);
+        assert_int_equal(i.high_watermark, SUSPECT_END);
+}
+
 static void a_follower_keeps_what_it_has_stored_since(void **state)
 {
         assert_int_equal(end_offset_under(*state, 2, 2), TRUSTED_END);
@@ -91,6 +100,7 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, node_teardown)
                 T(a_follower_truncates_the_suspect_batch),
                 T(a_leader_keeps_the_suspect_batch_also_when_it_follows_later),
+                T(a_leader_serves_the_suspect_batch_without_its_followers),
                 T(a_follower_keeps_what_it_has_stored_since),
                 T(the_suspect_batch_does_not_count_in_an_election),
         };
