@@ -3,7 +3,7 @@ project('stepdown', 'c',
     license: 'Apache-2.0',
     meson_version: '>= 1.0.0',
     default_options: [
-        'c_std=gnu17',
+        'c_std=gnu2x', # C23, under the name that Debian 12's Meson and GCC know too
         'warning_level=2',
         'buildtype=debugoptimized',
         'b_ndebug=false',

@@ -45,7 +45,7 @@ static int on_timeout(struct loop *l, void *userdata)
         return 0;
 }
 
-static int unreachable(struct zk_admin *z)
+static int fail_unreachable(struct zk_admin *z)
 {
         (void)snprintf(z->error, sizeof(z->error),
                        "no ZooKeeper server at %.300s responded within %" PRId64 ".%" PRId64 " s", z->servers,
@@ -66,7 +66,7 @@ static int wait_connected(struct zk_admin *z)
                 r = loop_run(z->loop);
         loop_timer_remove(timer);
         if (r == 0 && !z->connected)
-                r = unreachable(z);
+                r = fail_unreachable(z);
         return r;
 }
 
@@ -214,7 +214,7 @@ static int explain(struct zk_admin *z, const char *doing, const char *path, int 
         case -ECONNRESET:
         case -ETIMEDOUT:
         case -EOWNERDEAD:
-                return unreachable(z);
+                return fail_unreachable(z);
         case -EINVAL: /* the paths are well-formed: it is the size */
                 (void)snprintf(z->error, sizeof(z->error),
                                "cannot write %s%.300s in ZooKeeper: the data exceeds the znode size limit",
