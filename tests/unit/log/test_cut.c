@@ -6,6 +6,7 @@
 
 #include "base/fs.h"
 #include "base/slog.h"
+#include "log/log_cut.h"
 #include "log/log_dir.h"
 
 #define BATCHES      24
@@ -59,6 +60,8 @@ static void expect_all_bytes(void **state, const struct fault *f)
 
         write_damaged(state, f, &before);
         l = open_log(tmpdir_path(state, "t-0"), &c, BATCHES, f->is_clean);
+        /* As a follower does with a suspect batch. */
+        assert_int_equal(partition_log_truncate_to(l, partition_log_take_trusted_end(l)), 0);
         file_read(tmpdir_path(state, SEGMENT ".log"), &after);
         if (partition_log_end_offset(l) != BATCHES) {
                 if (!f->loses_index && f->batch < BATCHES - TAIL_BATCHES)
