@@ -83,7 +83,7 @@ jobs:
       - if: matrix.shard != 0
         uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - if: matrix.shard != 0
         run: ./check ${{ github.event.schedule == '17 2 * * *' && '--release' || '--all' }} --shard ${{ matrix.shard }}/${{ strategy.job-total }}
       - if: failure()

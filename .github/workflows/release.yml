@@ -33,7 +33,7 @@ jobs:
           cache: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - run: ./check --release
       - if: failure()
         uses: actions/upload-artifact@v4

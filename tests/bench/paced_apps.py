@@ -14,6 +14,7 @@ import functools
 import itertools
 import os
 import subprocess
+import sys
 import time
 from pathlib import Path
 
@@ -40,8 +41,7 @@ def launchers():
     jars = f"{downloads.kafka_jars('--4.4')}/*"
     path = {"PATH": f"{os.environ['PATH']}:{installed}/toolchains/bin"}
     output_of("javac", "-proc:none", "-cp", jars, "-d", installed / "java", HERE / "PacedApp.java")
-    python = (["/usr/bin/python3", "-B", HERE / "paced_app.py"],
-              {"PYTHONPATH": f"{installed}/python:{downloads.confluent_kafka()}"})
+    python = ([sys.executable, "-B", HERE / "paced_app.py"], {"PYTHONPATH": f"{installed}/python"})
     return {
         **dict.fromkeys(("java", "java-transactional"),
                         (["java", "-cp", f"{installed}/java:{jars}", "PacedApp"], {})),
@@ -50,7 +50,7 @@ def launchers():
         **dict.fromkeys(("franz-go", "sarama", "kafka-go"), ([installed / "go-paced"], {})),
         **{f"java@{version}": (["java", "-cp", f"{installed}/java:{installed}/old-java/{version}/*", "PacedApp"], {})
            for version in ("2.8", "3.2", "3.6")},
-        "confluent-kafka@2.3": (python[0], {"PYTHONPATH": f"{installed}/old-librdkafka"}),
+        "confluent-kafka@2.3": (["/usr/bin/python3", *python[0][1:]], {"PYTHONPATH": f"{installed}/old-librdkafka"}),
         "sarama@1.43": ([installed / "go-paced-old"], {}),
     }
 

@@ -3,15 +3,16 @@ client's defaults except that it starts at the earliest offset, prints each valu
 
 import json
 import subprocess
+import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import cluster as c
-from downloads import confluent_kafka, directory_from, kafka_jars
+from downloads import directory_from, kafka_jars
 
 HERE = Path(__file__).resolve().parent
-PYTHON_CONSUMER = ["/usr/bin/python3", HERE / "consumer.py"]
+PYTHON_CONSUMER = [sys.executable, HERE / "consumer.py"]
 
 
 def installed():
@@ -24,8 +25,7 @@ def java(main):
 
 
 def confluent():
-    package = confluent_kafka()
-    return ["env", f"PYTHONPATH={package}", *PYTHON_CONSUMER, "confluent-kafka"]
+    return [*PYTHON_CONSUMER, "confluent-kafka"]
 
 
 def programs():

@@ -7,8 +7,7 @@ import unittest
 
 import cluster as c
 from access_table import CLIENT_APIS, assert_table_holds
-from conformance import PYTHON_CONSUMER, Consumer, installed, java
-from downloads import confluent_kafka
+from conformance import Consumer, confluent, installed, java
 from harness import PATIENT, ClusterCase
 from rigs.oauth_cluster import OAUTH, OAuthCluster
 from secure_cluster import MECHANISMS, SecureCluster, jaas, password, write_properties
@@ -40,9 +39,8 @@ class SecureClients(ClusterCase):
         subprocess.run(["kcat", "-P", "-b", cl.bootstrap, "-t", "t", "-F", cl.admin_config], input=b"7\n", check=True)
         for user in ("alice", "ANONYMOUS", "CN=app"):
             cl.allow(user, "Read", "--topic", "t", "--group", "*")
-        confluent = confluent_kafka()
         programs = {"java": java("GroupConsumer"), "franz-go": [installed() / "go-consumer", "franz-go"],
-                    "librdkafka": ["env", f"PYTHONPATH={confluent}", *PYTHON_CONSUMER, "confluent-kafka"]}
+                    "librdkafka": confluent()}
         ways = [("SSL", cl.tls_only()), ("MUTUAL", cl.tls_only(cl.ca.issue("app")))]
         for i, (listener, settings) in enumerate(ways + [("SASL_SSL", cl.login("alice", m)) for m in MECHANISMS]):
             consumers = {}
@@ -92,7 +90,7 @@ class OAuthClients(ClusterCase):
                      for_java(cl.tls_only()) | {
                          "sasl.jaas.config": cl.oauth_jaas(),
                          "sasl.login.callback.handler.class": f"{OAUTH}.OAuthBearerLoginCallbackHandler"}),
-            "librdkafka": (["env", f"PYTHONPATH={confluent_kafka()}", *PYTHON_CONSUMER, "confluent-kafka"],
+            "librdkafka": (confluent(),
                            cl.tls_only() | {"sasl.oauthbearer.method": "oidc", "sasl.oauthbearer.client.id": "sidecar",
                                             "sasl.oauthbearer.client.secret": tokens.secret,
                                             "https.ca.location": cl.ca.cert}),

@@ -8,14 +8,14 @@ import os
 import re
 import shlex
 import subprocess
+import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import cluster as c
 import published
 from conformance import installed, java
-from downloads import confluent_kafka
+from downloads import librdkafka
 from fakes.token_server import TokenServer
 from group_link import serving_coordinator
 from harness import PATIENT, ClusterCase
@@ -46,7 +46,6 @@ def only_lost_races(number, output):
 
 def setUpModule():
     java("")  # downloads what is missing
-    confluent_kafka()
     os.environ.pop("CI", None)  # librdkafka's suite would skip 0055, which changes the counts
     if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
         raise unittest.SkipTest("creating a network namespace needs root")
@@ -142,7 +141,7 @@ class LibrdkafkaOAuth(Suite):
 
     def test_suite(self):
         cl = self.cluster
-        (self.dir / "librdkafka.so.1").symlink_to(next(Path(confluent_kafka()).glob("*.libs/librdkafka*")))
+        (self.dir / "librdkafka.so.1").symlink_to(librdkafka())
         config = cl.properties(cl.tls_only() | {
             "bootstrap.servers": cl.bootstrap, "security.protocol": "SASL_SSL", "sasl.mechanism": "OAUTHBEARER",
             "sasl.oauthbearer.method": "oidc", "sasl.oauthbearer.token.endpoint.url": cl.tokens.url,
@@ -171,7 +170,7 @@ class KafkaPython(Suite):
     def test_suite(self):
         files = [f"test/integration/test_{name}_integration.py" for name in ("admin", "consumer", "producer")]
         _, output = self.execute(
-            "kafka-python", ["/usr/bin/python3", "-m", "pytest", "-v", "-o", "addopts=", "--timeout=120", *files],
+            "kafka-python", [sys.executable, "-m", "pytest", "-v", "-o", "addopts=", "--timeout=120", *files],
             "kafka-python", PYTHONPATH=str(installed() / "python"), KAFKA_ROOT=str(self.dir), KAFKA_VERSION="4.3.0",
             KAFKA_URI=f"kafka://{self.cluster.bootstrap}")
         self.assertIn("[100%]", output)

@@ -9,7 +9,6 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
@@ -170,7 +169,8 @@ class Proof(CrashCase):
         name = f"\0stepdown-broker/{broker.id}/{broker.admin_port}"
         script = (f"import socket; s = socket.socket(socket.AF_UNIX, {socket.SOCK_SEQPACKET:d}); s.connect({name!r}); "
                   "print(s.recv(4096).decode(), end='')")
-        own, other = (subprocess.check_output([sys.executable, "-c", script], user=user, cwd="/", text=True, timeout=60)
+        python = ["/usr/bin/python3", "-c", script]  # another user may have no access to that of the tests
+        own, other = (subprocess.check_output(python, user=user, cwd="/", text=True, timeout=60)
                       for user in (0, 65534))
         self.assertIn(str(self.session(broker)), own)
         self.assertEqual(other, "")

@@ -3,6 +3,7 @@
 import json
 import socket
 import subprocess
+import sys
 import tempfile
 import unittest
 import urllib.request
@@ -132,7 +133,7 @@ class FakeRedpanda(DriverContract, unittest.TestCase):
     def setUp(self):
         self.dir = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="stepdown-contract-")))
         self.build = c.find_build()
-        fake = self.spawn("/usr/bin/python3", c.ROOT / "tests/unit/sidecar/fake_redpanda", "{}",
+        fake = self.spawn(sys.executable, c.ROOT / "tests/unit/sidecar/fake_redpanda", "{}",
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.admin = [f"http://127.0.0.1:{port}" for port in json.loads(fake.stdout.readline())["ports"]]
         self.pid, self.down, self.sidecars = fake.pid, [], []

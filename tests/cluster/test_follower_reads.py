@@ -3,12 +3,10 @@
 import json
 import queue
 import signal
-import sys
 import threading
 import unittest
 
 import cluster as c
-import downloads
 import kafka_wire as k
 from harness import PATIENT, DrainCase
 from kafka_link import Link
@@ -93,7 +91,6 @@ class FollowerReads(DrainCase):
         self.assertIn(2, self.cluster.partitions(self.topic)[0]["isr"])
 
     def test_a_real_consumer_reads_from_the_follower_and_through_its_restart(self):
-        sys.path.insert(0, str(downloads.confluent_kafka()))
         import confluent_kafka as ck
 
         consumer = ck.Consumer({"bootstrap.servers": self.cluster.bootstrap, "group.id": "g", "client.rack": "rack2",

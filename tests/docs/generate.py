@@ -1,4 +1,4 @@
-#!/usr/bin/python3 -B
+#!/usr/bin/env -S python3 -B
 """Update the generated parts of the manual from the source and the built programs.
 
 A page marks such a part with `<!-- generated: KIND ARGUMENT... -->` and `<!-- end -->`. KIND is a method of Parts.

@@ -12,6 +12,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import tarfile
 from pathlib import Path
 
@@ -209,7 +210,7 @@ class ControlPlane:
         self.import_image("localhost/pause:1", ["/bin/sleep"], ["/bin/sleep", "infinity"])
         for port, node in enumerate(self.nodes, 10350):
             self.start_kubelet(node, port)
-        self.spawn("names", "/usr/bin/python3", Path(__file__).parent / "name_server.py", NODE_ADDRESS, SERVER, "admin-token", self.dir / "certs" / "apiserver.crt", self.dns_cache_s)
+        self.spawn("names", sys.executable, Path(__file__).parent / "name_server.py", NODE_ADDRESS, SERVER, "admin-token", self.dir / "certs" / "apiserver.crt", self.dns_cache_s)
         (self.dir / "resolv.conf").write_text(f"nameserver {NODE_ADDRESS}\noptions timeout:1 attempts:5\n")
         self.run("mount", "--bind", self.dir / "resolv.conf", os.path.realpath("/etc/resolv.conf"))
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The names of a test cluster's pods: a DNS server that asks the API server. It is no CoreDNS.
 
     name_server.py ADDRESS API TOKEN CA SECONDS

@@ -121,7 +121,7 @@ class Images(unittest.TestCase):
                            {"env": variables({"STEPDOWN_DEV_ADVERTISED": "localhost:19092"})})
         self.inside("rolled", "for t in java confluent-kafka; do stepdown topics create $t --partitions 6; done")
         java = ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{downloads.kafka_jars('--4.4')}/*", BENCH / "PacedApp.java"]
-        librdkafka = ["env", f"PYTHONPATH={downloads.confluent_kafka()}", sys.executable, "-B", BENCH / "paced_app.py"]
+        librdkafka = [sys.executable, "-B", BENCH / "paced_app.py"]
         with (self.application("java", java, "localhost:19092"),
               self.application("confluent-kafka", librdkafka, "localhost:19092")):
             self.assertIn("complete: 3 brokers", self.inside("rolled", "stepdown dev roll"))

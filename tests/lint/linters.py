@@ -30,14 +30,13 @@ def sources(wanted):
 
 
 def ruff():
-    directory = subprocess.check_output([ROOT / "tests/support/setup", "python", "ruff"], text=True).strip()
-    command = [f"{directory}/bin/ruff", "check", "--no-cache", "--output-format", "concise"]
+    command = [sys.executable, "-m", "ruff", "check", "--no-cache", "--output-format", "concise"]
     return subprocess.call([*command, *sources("python")], cwd=ROOT)
 
 
 def mypy():
     files = [name for name in sources("python") if not name.startswith("tests/")]
-    command = ["/usr/bin/python3", "-m", "mypy", "--strict", "--scripts-are-modules", "--cache-dir=/dev/null"]
+    command = [sys.executable, "-m", "mypy", "--strict", "--scripts-are-modules", "--cache-dir=/dev/null"]
     return subprocess.call([*command, *files], cwd=ROOT) if files else 0
 
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Every test that a document of cases names exists: a table of cases that is no longer tested is worse than none.
 
 A name is a word in backquotes with three underscores or more.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tests/past-bugs.md, the tests that it names and tests/excluded-bugs.md agree.
 
 Each row is one of the ways in which Kafka went wrong. Each issue in it is named by a test of that row, in its comment

@@ -242,6 +242,11 @@ def package_set(selected):
     return "readme" if names(selected) <= names(stages.select(stages.table(), ["default"])) else "check"
 
 
+def lacks_python(selected):
+    """Debian's own Python has the libraries for plain ./check, and for nothing else."""
+    return sys.prefix == sys.base_prefix and package_set(selected) != "readme"
+
+
 def request_sudo(selected):
     """A job cannot prompt for the password, so sudo must remember it from here."""
     if (os.geteuid() != 0 and sys.stdin.isatty() and shutil.which("sudo")
@@ -263,6 +268,11 @@ def main():
     if not selected:
         print("check: nothing to run", Result(), sep="\n")
         return 0
+    if lacks_python(selected):
+        version = (jobs.ROOT / ".python-version").read_text().strip()
+        print(f"failed: these stages need Python {version}: install python{version} or micromamba",
+              Result(failed=["python"]), sep="\n")
+        return 1
     if subprocess.call([stages.SETUP, "packages", package_set(selected)], cwd=jobs.ROOT) != 0:
         print("failed: cannot install the Debian packages", Result(failed=["packages"]), sep="\n")
         return 1

@@ -1,12 +1,14 @@
 """Runs commands in a pool, each with its own log and temporary directory."""
 
+import contextlib
 import os
-import select
 import shlex
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
+import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
@@ -18,7 +20,7 @@ import results
 from durations import UNKNOWN, Duration
 
 ROOT = Path(__file__).resolve().parents[2]
-PYTHON = "/usr/bin/python3"
+PYTHON = sys.executable
 BACKGROUND_JOBS = 2
 INTERRUPTED = "check: interrupted"
 
@@ -57,6 +59,18 @@ def make_scratch(in_memory):
     return scratch
 
 
+def exits_within(pid, timeout_s):
+    """Does not reap the child, so its ID stays valid. Not every build of Python has os.pidfd_open()."""
+    def wait_for_exit():
+        with contextlib.suppress(ChildProcessError):  # after a timeout, the caller may reap it first
+            os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT)
+
+    waiter = threading.Thread(target=wait_for_exit, daemon=True)
+    waiter.start()
+    waiter.join(timeout_s)
+    return not waiter.is_alive()
+
+
 def execute(job, scratch, log):
     """Returns the exit status and the CPU time, after every process that the job started has exited."""
     command = job.command + (job.parts.arguments(job.only) if job.only else [])
@@ -64,9 +78,7 @@ def execute(job, scratch, log):
     env = {**os.environ, "PYTHONDONTWRITEBYTECODE": "1", "PYTHONUNBUFFERED": "1", "TMPDIR": scratch, **job.env}
     process = subprocess.Popen([PYTHON, ROOT / "tests/support/reaper.py", *command], cwd=ROOT, env=env,
                                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-    exited = os.pidfd_open(process.pid)
-    timed_out = not select.select([exited], [], [], job.timeout_s)[0]
-    os.close(exited)
+    timed_out = not exits_within(process.pid, job.timeout_s)
     if timed_out:
         os.kill(process.pid, signal.SIGTERM)
     # The reaper waits for all descendants, so its usage includes theirs.

@@ -2,6 +2,7 @@
 
 import functools
 import subprocess
+import sysconfig
 from pathlib import Path
 
 from cluster import SUPPORT
@@ -17,5 +18,7 @@ def kafka_jars(*option):
     return directory_from(SUPPORT / "fetch_kafka", *option)
 
 
-def confluent_kafka():
-    return directory_from(SUPPORT / "setup", "python", "confluent-kafka")
+def librdkafka():
+    """The library that confluent-kafka's wheel contains."""
+    (library,) = Path(sysconfig.get_path("platlib")).glob("confluent_kafka.libs/librdkafka-*")
+    return library

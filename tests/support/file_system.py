@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs a command with TMPDIR on a new file system in a file. It needs root."""
 
 import argparse

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Run fuzz targets for a while, several at a time, where the processor has nothing else to do.
 
     fuzzing.py [--seconds N] [NAME]…     N seconds of processor time each; without names all targets

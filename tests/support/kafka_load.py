@@ -2,14 +2,13 @@
 
 import os
 
-from downloads import confluent_kafka
+from downloads import librdkafka
 from harness import Load
 
 
 def current_librdkafka():
     """An environment in which a program uses the librdkafka of confluent-kafka's wheel instead of Debian's 2.0.2."""
-    (library,) = confluent_kafka().glob("confluent_kafka.libs/librdkafka-*")
-    return {**os.environ, "LD_PRELOAD": str(library)}
+    return {**os.environ, "LD_PRELOAD": str(librdkafka())}
 
 
 class KafkaLoad(Load):

@@ -11,8 +11,6 @@ import subprocess
 import sys
 import time
 
-import downloads
-
 USER, PASSWORD, TOPIC, PARTITIONS = "billing", "an application's password", "orders", 6
 # For a shell in which `stepdown` logs in as a super user.
 PREPARE = f"""stepdown topics create {TOPIC} --partitions {PARTITIONS}
@@ -23,7 +21,7 @@ echo "{PASSWORD}" | stepdown users set {USER}"""
 @contextlib.contextmanager
 def writing(bootstrap, ca_file, prefix=()):
     """Fails on leaving if a record was lost or a write has failed."""
-    command = [*prefix, "env", f"PYTHONPATH={downloads.confluent_kafka()}", sys.executable, "-B", __file__]
+    command = [*prefix, sys.executable, "-B", __file__]
     with subprocess.Popen([*command, bootstrap, ca_file], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         assert process.stdout.readline(), "the application has not started"
         yield

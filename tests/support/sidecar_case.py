@@ -6,6 +6,7 @@ import json
 import os
 import socket
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -98,7 +99,7 @@ class SidecarCase(unittest.TestCase):
         return p
 
     def fake(self, servers=({"role": "controller"},), **state):
-        p = self.spawn("/usr/bin/python3", self.programs[2], json.dumps({"servers": list(servers), **state}),
+        p = self.spawn(sys.executable, self.programs[2], json.dumps({"servers": list(servers), **state}),
                        stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.ports = json.loads(p.stdout.readline())["ports"]
         self.set("ADMIN_ENDPOINTS", ",".join(f"http{'s' if 'cert' in s else ''}://127.0.0.1:{n}"

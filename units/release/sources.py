@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any
 
 import sbom
-import yaml  # type: ignore[import]
+import yaml
 
 DEBIAN_SOURCES = """\
 deb-src http://deb.debian.org/debian bookworm main

@@ -43,9 +43,7 @@ class DevCase(unittest.TestCase):
         while pids := list(self.find_processes().values()):
             for pid in pids:
                 with contextlib.suppress(ProcessLookupError):
-                    pidfd = os.pidfd_open(pid)
-                    signal.pidfd_send_signal(pidfd, signal.SIGKILL)
-                    os.close(pidfd)
+                    os.kill(pid, signal.SIGKILL)
             c.wait_for("they have exited", lambda pids=pids: not any(c.alive(pid, "") for pid in pids))
 
     def run_program(self, *command, status=0, stdin=""):

@@ -1,9 +1,9 @@
-system_python = find_program('/usr/bin/python3')
-test('cli/target', system_python, args: [files('test_target_cli.py'), cli_exe, sidecar_exe, fake_controller],
+python = find_program(files('../../support/python'))
+test('cli/target', python, args: [files('test_target_cli.py'), cli_exe, sidecar_exe, fake_controller],
     env: test_support, suite: ['unit', 'slow'], timeout: 180)
 # In two parts, because the whole file would outlast all other unit tests.
 foreach name, pattern : {'drain': '*.test_[a-c]*', 'drain-rest': '*.test_[!a-c]*'}
-    test('cli/' + name, system_python,
+    test('cli/' + name, python,
         args: [files('test_drain_cli.py'), cli_exe, sidecar_exe, fake_controller, '-k', pattern],
         env: test_support, suite: ['unit', 'slow'], priority: 2, timeout: 180)
 endforeach
@@ -18,13 +18,13 @@ fake_broker = executable('fake_broker', 'fake_broker.c', 'wire_json.c',
     dependencies: [net_dep, wire_dep, base_dep, json_dep, threads_dep])
 zookeeper_helper = meson.current_source_dir() / '../../support/zookeeper'
 foreach name : ['cases', 'throttle', 'tools', 'topics']
-    test('cli/' + name, system_python,
+    test('cli/' + name, python,
         args: [files('test_' + name + '_cli.py'), cli_exe, fake_broker, zookeeper_helper],
         suite: ['unit', 'slow'], priority: 1, timeout: 180)
 endforeach
-test('cli/state-changes', system_python, args: [files('test_state_changes_cli.py'), cli_exe],
+test('cli/state-changes', python, args: [files('test_state_changes_cli.py'), cli_exe],
     suite: 'unit', timeout: 60)
-test('cli/inspect', system_python, args: [files('test_inspect_cli.py'), cli_exe], suite: 'unit', timeout: 60)
-test('cli/reference', system_python,
+test('cli/inspect', python, args: [files('test_inspect_cli.py'), cli_exe], suite: 'unit', timeout: 60)
+test('cli/reference', python,
     args: [files('test_reference_cli.py'), cli_exe, meson.project_source_root() / 'docs/man/stepdown.1'],
     suite: 'unit', timeout: 60)

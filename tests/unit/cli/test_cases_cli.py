@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Every tool in every case that matters to who runs it: success, a part that fails, a topic that is not there, a
 malformed file, a ZooKeeper that nobody reaches, znodes that may not be read, and such that may not be written. Golden:
 exit status, all of standard output and error, and the document of --json. Against a real ZooKeeper.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`stepdown drain` and stepdown-sidecar as processes: exit statuses, the fallback, what systemd is told.
 
 Usage: test_drain_cli.py STEPDOWN SIDECAR FAKE_CONTROLLER

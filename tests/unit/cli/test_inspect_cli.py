@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Golden tests of `stepdown check`, `broker`, `drains` and `cluster`: what they print and how they end.
 
 Usage: test_inspect_cli.py STEPDOWN

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """--help, the manual page and the shell's completion say the same of every verb: its options and exit statuses, no
 fewer and no more. What the old tools took is still taken (R43–R63).
 

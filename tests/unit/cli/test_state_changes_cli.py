@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Golden tests of state-changes (R63).
 
 Usage: test_state_changes_cli.py STEPDOWN [unittest options]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Which cluster a subcommand works on, with two fake admin APIs: the host's own and another.
 
 Usage: test_target_cli.py STEPDOWN SIDECAR FAKE_CONTROLLER

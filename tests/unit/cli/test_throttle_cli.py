@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Golden tests of the throttle of reassign (KIP-73), like those of test_topics_cli.py.
 
 Usage: test_throttle_cli.py STEPDOWN FAKE_BROKER ZOOKEEPER [unittest options]

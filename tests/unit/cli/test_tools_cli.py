@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Golden tests of shutdown-broker, preferred-election (R43–R45, R53–R56) and of what all tools share, against a
 scripted broker and a real ZooKeeper: what they print, what they send or write, and their exit statuses, in success,
 partial failure, and every kind of refusal.

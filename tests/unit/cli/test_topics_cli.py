@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Golden tests of topics, partitions and reassign (R57–R62), like those of test_tools_cli.py.
 
 Usage: test_topics_cli.py STEPDOWN FAKE_BROKER ZOOKEEPER [unittest options]

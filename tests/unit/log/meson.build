@@ -9,7 +9,7 @@ endforeach
 
 exe = executable('test_log_batch_forms', 'test_batch_forms.c', dependencies: log_testing_dep)
 test('log/batch_forms', find_program('sh'), suite: 'unit',
-    args: ['-c', '/usr/bin/python3 -B "$0" | "$1"', files('../../support/batch_forms.py'), exe])
+    args: ['-c', 'python3 -B "$0" | "$1"', files('../../support/batch_forms.py'), exe])
 
 log_wrap_args = []
 foreach f : ['pread64', 'pwrite64', 'write', 'ftruncate64', 'truncate64', 'fdatasync', 'fsync', 'rename', 'unlink']

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """After the drain: a broker that is drained and not stopped stays so while its sidecar renews the lease (D3).
 
 Usage: test_hold.py STEPDOWN SIDECAR FAKE_CONTROLLER

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What the sidecar has to do with a Kubernetes API server: the eviction gate, and events, before a fake of it.
 
 Usage: test_kubernetes.py STEPDOWN SIDECAR FAKE_CONTROLLER

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The sidecar's HTTP listener: probes, status, metrics, TLS.
 
 Usage: test_probes.py STEPDOWN SIDECAR FAKE_CONTROLLER

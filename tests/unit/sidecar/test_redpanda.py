@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The same verbs for a Redpanda broker (L12), against a fake of its admin API.
 
 Usage: test_redpanda.py STEPDOWN SIDECAR FAKE_CONTROLLER
@@ -19,7 +19,7 @@ class RedpandaTest(SidecarCase):
     def redpanda(self, own=0, **state):
         """The sidecar of broker @own."""
         fake = os.path.join(os.path.dirname(self.programs[2]), "fake_redpanda")
-        p = self.spawn("/usr/bin/python3", fake, json.dumps(state), stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        p = self.spawn(sys.executable, fake, json.dumps(state), stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.ports = json.loads(p.stdout.readline())["ports"]
         order = self.ports[own:] + self.ports[:own]
         self.set("ADMIN_ENDPOINTS", ",".join(f"http://127.0.0.1:{n}" for n in order))

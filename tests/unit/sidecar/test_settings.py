@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The sidecar's configuration in life: TLS and token towards the controller, SIGHUP, the platform's limits.
 
 Usage: test_settings.py STEPDOWN SIDECAR FAKE_CONTROLLER

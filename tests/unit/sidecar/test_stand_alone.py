@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The stand-alone gate in front of a fake API server, while Kafka does not respond.
 
 Usage: test_stand_alone.py STEPDOWN SIDECAR FAKE_CONTROLLER
