@@ -279,6 +279,7 @@ class ControlPlane:
                 shutil.copy2(file, to)
         for folder in ("etc", "tmp", "run", "var/lib"):
             (files / folder).mkdir(parents=True, exist_ok=True)
+        shutil.copy("/etc/ld.so.cache", files / "etc")  # a compiler may have its libraries outside the loader's default path
         self._archive(name, command or ["/bin/sh"], work, files)
         for node in self.nodes:
             self.ctr("images", "import", work / "image.tar", node=node)

@@ -94,7 +94,7 @@ class RealKafka(SaslHosts):
 
     def add_kafka(self, image):
         super().add_kafka(image)
-        run("javac", "-d", self.dir, HERE / "Hang.java")
+        run("javac", "--release", "17", "-d", self.dir, HERE / "Hang.java")  # the hosts run Debian's Java
         with zipfile.ZipFile(image / "opt/hang.jar", "w") as jar:
             jar.writestr("META-INF/MANIFEST.MF", "Premain-Class: Hang\n")
             jar.write(self.dir / "Hang.class", "Hang.class")
