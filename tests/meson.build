@@ -1,5 +1,6 @@
 # Tests may name files from the root of the tree: "tests/support/…".
 tree = include_directories('..')
+python = find_program(files('support/python'))
 
 # Every test belongs to the suite lint, unit or sim. `./check quick` leaves out those that are also in the suite slow.
 

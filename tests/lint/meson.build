@@ -1,4 +1,3 @@
-python = find_program(files('../support/python'))
 lint = files('lint.py')
 
 test('lint', python, args: [lint, '--root', meson.project_source_root()], suite: 'lint', timeout: 120)

@@ -12,4 +12,4 @@ if get_option('b_sanitize') == 'none'
     shared_library('fake_cold_disk', 'fake_cold_disk.c')
 endif
 
-test('support/reaper', find_program(files('python')), args: [files('test_reaper.py')], suite: 'unit')
+test('support/reaper', python, args: [files('test_reaper.py')], suite: 'unit')

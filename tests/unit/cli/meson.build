@@ -1,4 +1,3 @@
-python = find_program(files('../../support/python'))
 test('cli/target', python, args: [files('test_target_cli.py'), cli_exe, sidecar_exe, fake_controller],
     env: test_support, suite: ['unit', 'slow'], timeout: 180)
 # In two parts, because the whole file would outlast all other unit tests.

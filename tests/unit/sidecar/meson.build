@@ -48,7 +48,6 @@ exe = executable('test_evidence', 'test_evidence.c', dependencies: [sidecar_dep,
     link_args: '-Wl,--wrap=kpool_run,--wrap=kpool_received_bytes,--wrap=kafka_ask_blocking,--wrap=bind,--wrap=fs_read_file')
 test('sidecar/evidence', exe, suite: 'unit', protocol: 'exitcode')
 
-python = find_program(files('../../support/python'))
 test_support = {'PYTHONPATH': meson.project_source_root() / 'tests' / 'support'}
 foreach name : ['hold', 'kubernetes', 'probes', 'redpanda', 'settings', 'stand_alone']
     test('sidecar/' + name, python, args: [files('test_' + name + '.py'), cli_exe, sidecar_exe, fake_controller],
