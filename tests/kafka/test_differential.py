@@ -9,6 +9,7 @@ import itertools
 import os
 import random
 import shutil
+import subprocess
 import tempfile
 import time
 import unittest
@@ -59,6 +60,17 @@ NEWER_KEYS = {"errors.deadletterqueue.group.enable", "max.decompressed.message.b
               "remote.copy.lag.ms"}
 OTHER_LIMITS = {"segment.index.bytes": ("7", "23"), "leader.replication.throttled.replicas": (",",),
                 "follower.replication.throttled.replicas": (",",)}
+INFLATE = """class Inflate { public static void main(String[] args) throws Exception {
+    var input = new java.io.ByteArrayInputStream(System.in.readAllBytes());
+    try { new java.util.zip.GZIPInputStream(input, 8192).readAllBytes(); System.out.print("read"); }
+    catch (java.io.EOFException e) { System.out.print("truncated"); }
+} }"""
+
+
+def java_inflates(data, directory):
+    """Whether the Java that runs Kafka reads this gzip stream without an error."""
+    (directory / "Inflate.java").write_text(INFLATE)
+    return subprocess.check_output(["java", directory / "Inflate.java"], input=data, timeout=120) == b"read"
 
 
 def comparable(value):
@@ -228,8 +240,10 @@ class Differential(DifferentialCase):
                 {"Name": self.topic, "PartitionData": [{"Records": batch}]}]}
             codes = [call(b, "Produce", 9, body)["Responses"][0]["PartitionResponses"][0]["ErrorCode"]
                      for b in self.both]
+            # Releases and vendors of Java differ in whether they notice a truncated second member (JDK-7036144).
+            java_rejects_it = name == "gzip-then-a-header" and not java_inflates(batch[61:], self.dir)
             with self.subTest(name):
-                self.assertEqual(codes, [result.stepdown, result.kafka])
+                self.assertEqual(codes, [result.stepdown, batch_forms.UNKNOWN if java_rejects_it else result.kafka])
 
     def test_idempotence(self):
         self.create(self.topic)
