@@ -13,8 +13,8 @@ FIFTH = "50c0886baca34033d539048019925e793855a63a"  # format version 5
 SIXTH = "201389ed816d2b52e4299a3201e093bcdec94e07"  # format version 6
 SEVENTH = "1e0c0c237c7b86fd427185aee42f23675d7b1fc0"  # format version 7
 EIGHTH = "5efc8057e936bcff534ab46caddafc801a7752c8"  # format version 8
+LAST = "04b92b01c62b977d3c669dd7350e45e552bf5edf"  # release 0.8
 COMMITS = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH)
-PROGRAMS = ("broker/stepdown-broker", "broker/cli/stepdown", "sidecar/stepdown-sidecar")
 CCACHE = (c.SUPPORT / "setup", "ccache")
 
 
@@ -48,5 +48,5 @@ def build(commit):
             run("tar", "-x", "-C", source, data=archive(commit))
             run(*CCACHE, "meson", "setup", directory, source, "--prefix=/usr", "-Dtests=false", "-Dwerror=false",
                 "-Doptimization=0", "-Ddebug=false")
-        run(*CCACHE, "ninja", "-C", directory, *PROGRAMS)
+        run(*CCACHE, "ninja", "-C", directory)
     return directory
