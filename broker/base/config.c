@@ -134,9 +134,9 @@ static int add_prefixed(struct loader *l, size_t row, const char *key, const cha
                           text, '\0');
 }
 
-static bool is_preset(const struct config_row *row, const char *text)
+static bool gives_way(const struct config_row *row, const char *text)
 {
-        return row->preset && text && strcmp(row->preset, text) == 0;
+        return row->default_may_repeat && text && strcmp(row->default_text, text) == 0;
 }
 
 int loader_take(struct loader *l, const char *origin, size_t line, const char *key, const char *text)
@@ -155,10 +155,10 @@ int loader_take(struct loader *l, const char *origin, size_t line, const char *k
         }
         if (l->rows[row].type == CONFIG_PREFIXED)
                 return add_prefixed(l, row, key, text);
-        if (line > 0 && l->settings[row].text && is_preset(&l->rows[row], text))
+        if (line > 0 && l->settings[row].text && gives_way(&l->rows[row], text))
                 return 0;
         if (line > 0 && l->settings[row].text && !l->properties &&
-            !is_preset(&l->rows[row], l->settings[row].text)) {
+            !gives_way(&l->rows[row], l->settings[row].text)) {
                 (void)loader_fail(l, "%s: '%s' is already set in line %zu; remove one of them", origin, key,
                                   l->settings[row].line);
                 return 0;

@@ -30,7 +30,9 @@ struct config_row {
         const char *const *choices; /* NULL-terminated */
         bool reloadable;
         const char *help;
-        const char *preset; /* a value that an installer writes; a second line for the key overrides it */
+        /* A file may set the key twice if one line has the default, and the other line then applies. Files
+         * that `stepdown protect` of 0.8 wrote have such lines, to which operators have added their own. */
+        bool default_may_repeat;
 };
 
 enum config_key_class {

@@ -70,8 +70,10 @@ static const struct config_row rows[] = {
          .help = "Path of the state-change log; empty: state-change.log in the first of log.dirs."},
         {"zookeeper.connect", CONFIG_STRING, AT(zookeeper_connect), NULL,
          .help = "ZooKeeper servers and an optional chroot: h1:2181,h2:2181/kafka."},
-        {"zookeeper.session.timeout.ms", CONFIG_DURATION_MS, AT(zookeeper_session_timeout_ms), "18000", 1000,
-         DAY_MS, .help = "Requested session timeout; ZooKeeper may clamp it."},
+        {"zookeeper.session.timeout.ms", CONFIG_DURATION_MS, AT(zookeeper_session_timeout_ms), "6000", 1000,
+         DAY_MS,
+         .help = "Requested session timeout, for which the partitions of a lost host wait for a new leader. "
+                 "ZooKeeper may clamp it."},
         {"zookeeper.connection.timeout.ms", CONFIG_DURATION_MS, AT(zookeeper_connection_timeout_ms), "60000",
          100, DAY_MS,
          .help = "Timeout for connecting to ZooKeeper, at startup and per attempt after a session loss."},

@@ -58,12 +58,11 @@ const struct config_row sidecar_config_rows[] = {
         {"drain.slot.settle", CONFIG_DURATION_MS, AT(slot_settle_ms), "0", .max = DAY_MS,
          .help = "Kafka only: how long a restarted node must stay in sync and responsive before its leaders "
                  "return and it releases the drain slot."},
-        {"drain.slot.leaders.wait", CONFIG_DURATION_MS, AT(slot_leaders_wait_ms), "2min", .preset = "0",
-         .max = DAY_MS,
+        {"drain.slot.leaders.wait", CONFIG_DURATION_MS, AT(slot_leaders_wait_ms), "0", .max = DAY_MS,
+         .default_may_repeat = true,
          .help = "Kafka only: how long it then keeps the slot at most, while preferred elections return its "
                  "leaders. They need the Alter ACL on the cluster, and can drop the last records written "
-                 "with acks=1. 0: leave this to Kafka's automatic rebalance. `stepdown protect` sets 0 on a "
-                 "new host."},
+                 "with acks=1. 0: hold no elections, and leave this to Kafka's automatic rebalance."},
         {"drain.slot.max.unavailable", CONFIG_INT32, AT(slot_max_unavailable), "1", .min = 1, .max = 16,
          .help = "Kafka only: how many brokers with the same broker.rack may hold the drain slot together, "
                  "if their stops are safe together. The lowest value among their sidecars applies."},
@@ -112,10 +111,10 @@ const struct config_row sidecar_config_rows[] = {
                  "plus OFFSET; the suffix * matches any name."},
         {"gate.mode", CONFIG_ENUM, AT(gate_mode), "enforce", .choices = gate_choices, .reloadable = true,
          .help = "Stand-alone gate: enforce, or warn (allow everything, and report what would be rejected)."},
-        {"gate.failure.policy", CONFIG_ENUM, AT(gate_failure_policy), "ignore", .choices = failure_choices,
+        {"gate.failure.policy", CONFIG_ENUM, AT(gate_failure_policy), "fail", .choices = failure_choices,
          .reloadable = true,
          .help = "Stand-alone gate: once Kafka or the API server has been unreachable for "
-                 "no.controller.budget, ignore (allow stops unchecked) or fail (keep rejecting them)."},
+                 "no.controller.budget, fail (keep rejecting stops) or ignore (allow them unchecked)."},
         {"gate.token.file", CONFIG_STRING, AT(gate_token_file), "",
          .help = "Stand-alone gate: file with the token that the API server must send, as in "
                  "/v1/admissions/TOKEN. Required without gate.tls.client.ca.file."},
@@ -169,19 +168,20 @@ const struct config_row sidecar_config_rows[] = {
          .help = "Delay a host shutdown or reboot so that the broker drains while other services still run "
                  "(a logind delay lock, limited by InhibitDelayMaxSec=, default 5 s). A shutdown also drains "
                  "without it."},
-        {"shutdown.detect", CONFIG_BOOL, AT(shutdown_detect), "true", .preset = "false", .reloadable = true,
+        {"shutdown.detect", CONFIG_BOOL, AT(shutdown_detect), "false", .default_may_repeat = true,
+         .reloadable = true,
          .help = "Take systemctl stop on all brokers within ten seconds for a cluster shutdown, in which no "
                  "stop waits. If false, a shutdown needs stepdown drain --cluster-shutdown, or a poweroff of "
                  "all hosts."},
         {"exit.delay", CONFIG_DURATION_MS, AT(exit_delay_ms), "0", .max = DAY_MS,
          .help = "How long to wait for a drain request after SIGTERM. For a sidecar container that receives "
                  "SIGTERM as the broker's preStop hook starts."},
-        {"deadline.policy", CONFIG_ENUM, AT(deadline_policy), "proceed", .choices = policy_choices,
-         .preset = "block", .reloadable = true,
-         .help = "At the deadline: proceed (stop and report the remaining partitions), hold (wait until "
-                 "stop.timeout nearly expires), abort (undo the drain) or block (under systemctl stop and "
-                 "restart, wait until the stop is safe or forced, or takes an exit; in a reboot or a pod, "
-                 "proceed)."},
+        {"deadline.policy", CONFIG_ENUM, AT(deadline_policy), "block", .choices = policy_choices,
+         .default_may_repeat = true, .reloadable = true,
+         .help = "At the deadline: block (under systemctl stop and restart, wait until the stop is safe or "
+                 "forced, or takes an exit; in a reboot or a pod, proceed), proceed (stop and report the "
+                 "remaining partitions), hold (wait until stop.timeout nearly expires) or abort (undo the "
+                 "drain)."},
         {"unsafe.policy", CONFIG_ENUM, AT(unsafe_policy), "wait", .choices = unsafe_choices,
          .reloadable = true,
          .help = "While a stop would take a partition offline or below min.insync.replicas, and waiting can "

@@ -260,22 +260,6 @@ static int write_config(struct plan *p, const char *previous)
         return config_block_join(&p->block, p->operators, text);
 }
 
-/* A host that was set up before, by this command or by hand, keeps its behaviour. */
-static int derive_presets(struct plan *p, const json_t *earlier)
-{
-        bool is_new = json_object_size(earlier) == 0 && !json_object_get(p->operators, "broker.kind");
-        int r = 0;
-
-        for (const struct config_row *row = sidecar_config_rows;
-             row < sidecar_config_rows + sidecar_config_n_rows; row++) {
-                if (row->preset && json_object_get(earlier, row->key))
-                        r |= derive(p, row->key, json_get_text(earlier, row->key));
-                else if (row->preset && is_new)
-                        r |= derive(p, row->key, row->preset);
-        }
-        return r;
-}
-
 static int plan_config(struct plan *p, const struct kafka_report *node)
 {
         json_auto_t *earlier = p->block.derived;
@@ -289,7 +273,6 @@ static int plan_config(struct plan *p, const struct kafka_report *node)
                 r |= derive(p, "broker.id", id);
         if (p->files[FILE_CLIENT].text.len > 0)
                 r |= derive(p, CLIENT, p->names.client);
-        r |= derive_presets(p, earlier);
         r |= derive(p, "result.file", p->names.record);
         if (p->names.instance)
                 r |= derive(p, "control.socket", p->names.socket) |

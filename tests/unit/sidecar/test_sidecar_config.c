@@ -25,7 +25,9 @@ static void the_defaults_are_valid(void **state)
         (void)state;
         assert_int_equal(load(&c, &error, NULL, NULL), 0);
         assert_int_equal(c.limits.deadline_ms, 25 * 60 * 1000);
-        assert_int_equal(c.deadline_policy, DRAIN_PROCEED);
+        assert_int_equal(c.deadline_policy, DRAIN_BLOCK);
+        assert_false(c.shutdown_detect);
+        assert_int_equal(c.slot_leaders_wait_ms, 0);
         assert_int_equal(c.limits.budgets.no_controller_ms, 60000);
         assert_int_equal(c.backoff_min_ms, 100);
         assert_int_equal(c.backoff_max_ms, 5000);

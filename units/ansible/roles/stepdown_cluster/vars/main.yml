@@ -44,7 +44,6 @@ stepdown_broker_defaults:
   admin.listener: ":9644"
   admin.token.file: /etc/stepdown/admin.token
   zookeeper.connect: "{{ stepdown_connect }}"
-  zookeeper.session.timeout.ms: 6000
   zookeeper.digest.file: /etc/stepdown/zookeeper.digest
   zookeeper.set.acl: true
   default.replication.factor: 3
@@ -66,8 +65,6 @@ stepdown_sidecar_defaults:
   admin.endpoints: "http://{{ (['127.0.0.1'] + stepdown_brokers[:7]) | join(':9644,http://') }}:9644"
   admin.token.file: /etc/stepdown/admin.token
   http.listener: ":9645"
-  deadline.policy: block
-  shutdown.detect: false
 
 # The brokers log in to each other as User:broker, so a list without it would stop the replication.
 stepdown_own_super_users: "{{ stepdown_settings['super.users'] | default(stepdown_broker_defaults['super.users']) or '' }}"
