@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "http/http_server.h"
-#include "kube/gate_doctor.h"
 #include "kube/renewal.h"
 #include "monitor/monitor.h"
 
@@ -68,17 +67,6 @@ static void on_broker(const struct controller_result *res, void *userdata)
                 answer_all(p, res->message[0] ? res->message : "the broker is not responding");
 }
 
-/* The gate is ready as soon as it can answer, because Kafka's repair needs it. Chart 0.3.0 has no hook, and
- * keeps a replica with a wrong address from replacing a working one by this parameter. */
-static const char *why_gate_is_not_ready(struct probes *p, struct http_request *r)
-{
-        if (!http_query(r, "verified") || gate_doctor_has_verified(p->config))
-                return NULL;
-        if (!protection_is_pending(p->protection))
-                protection_refresh(p->protection);
-        return "this replica has not matched Kafka's nodes to their pods yet; run stepdown doctor in its pod";
-}
-
 static void get_readyz(struct http_request *r)
 {
         struct probes *p = r->owner;
@@ -86,8 +74,9 @@ static void get_readyz(struct http_request *r)
                                                .endpoint = drain_run_broker_base(p->run),
                                                .broker = drain_run_status(p->run)->broker};
 
+        /* The gate is ready as soon as it can respond, because Kafka's repair needs it. */
         if (sidecar_is_gate(p->config)) {
-                answer_ready(r, why_gate_is_not_ready(p, r));
+                answer_ready(r, NULL);
                 return;
         }
         if (p->n_waiting == WAIT_MAX ||

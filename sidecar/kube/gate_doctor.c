@@ -1,11 +1,9 @@
 /* The order is: Kafka's nodes, the pods page by page, the webhook, and the requests of a stop. */
 #include "kube/gate_doctor.h"
 
-#include <limits.h>
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/fs.h"
 #include "kube/api_server.h"
 #include "kube/gate_doctor_core.h"
 
@@ -26,29 +24,6 @@ struct gate_doctor {
 static const struct cluster_doc *cluster_of(const struct gate_doctor *d)
 {
         return d->cluster.cluster.common.freshness == DOC_CURRENT ? &d->cluster.cluster : NULL;
-}
-
-static void marker_path(const struct sidecar_config *config, char out[PATH_MAX])
-{
-        (void)snprintf(out, PATH_MAX, "%s/cluster-verified", config->state_dir);
-}
-
-bool gate_doctor_has_verified(const struct sidecar_config *config)
-{
-        char path[PATH_MAX];
-
-        marker_path(config, path);
-        return access(path, F_OK) == 0;
-}
-
-static void note_match(struct gate_doctor *d)
-{
-        char path[PATH_MAX];
-
-        marker_path(d->config, path);
-        if (gate_doctor_rows_match(d->pods) && fs_write_atomic(path, "", 0) < 0)
-                findings_add(&d->findings, "mapping", FINDING_WARNING, "make state.dir writable",
-                             "cannot record in %s that the cluster is verified", d->config->state_dir);
 }
 
 static void finish(struct gate_doctor *d)
@@ -122,7 +97,6 @@ static void on_pods(const struct api_reply *reply, void *userdata)
         } else {
                 gate_doctor_judge_pods(d->pods, d->config->gate_selector, cluster_of(d), &d->findings);
                 gate_doctor_judge_names(d->pods, d->config->gate_pod_pattern, &d->findings);
-                note_match(d);
         }
         probe_webhook(d);
 }

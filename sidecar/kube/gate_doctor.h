@@ -17,6 +17,3 @@ DEFINE_FREEP(struct gate_doctor, gate_doctor_free)
 int gate_doctor_start(struct gate_doctor *d) must_check;
 /* The rows of gate_doctor_add_pods() from the last examination; borrowed. */
 json_t *gate_doctor_pods(const struct gate_doctor *d);
-/* Whether an examination has ever matched Kafka's nodes to the pods. The record lasts as long as state.dir.
- */
-bool gate_doctor_has_verified(const struct sidecar_config *config);

@@ -195,18 +195,6 @@ bool gate_doctor_proves_installation(const struct findings *f, bool probed)
         return reaches_its_cluster && is_reached && !is_misconfigured;
 }
 
-bool gate_doctor_rows_match(const json_t *rows)
-{
-        bool any_online = false;
-
-        for (size_t i = 0; i < json_array_size(rows); i++) {
-                if (json_has_text(json_array_get(rows, i), "state", "conflict"))
-                        return false;
-                any_online |= json_has_text(json_array_get(rows, i), "state", "online");
-        }
-        return any_online;
-}
-
 /* The API server quotes the webhook's URL, which contains the token. */
 static const char *after_url(const char *message)
 {

@@ -19,8 +19,6 @@ void gate_doctor_judge_scope(bool checks_deletions, struct findings *f);
 /* Whether @f proves the gate's address, login, rights and selector, and its webhook if that was @probed.
  * Kafka's health does not matter, as long as it can be read. */
 bool gate_doctor_proves_installation(const struct findings *f, bool probed);
-/* Whether @rows show that the gate has reached the cluster of these pods. */
-bool gate_doctor_rows_match(const json_t *rows);
 /* Adds "webhook", from the API server's response to a dry-run eviction of the probe's pod. */
 void gate_doctor_judge_probe(int status, const char *message, struct findings *f);
 /* The node to examine: the online broker with the most replicas. -1: there is none. */

@@ -495,11 +495,7 @@ void pod_drain_id(const struct pod *p, const char *nonce, char out[DRAIN_TEXT_MA
 
 bool pod_of_drain(const char *drain_id, struct pod_ref *ret)
 {
-        char slash;
-
-        ret->node[0] = '\0';
-        return sscanf(drain_id, "%255[^/]/%255[^/]%c%*[^/]/%16s", ret->name, ret->uid, &slash, ret->node) >=
-                       3 &&
+        return sscanf(drain_id, "%255[^/]/%255[^/]/%*[^/]/%16s", ret->name, ret->uid, ret->node) == 3 &&
                kube_is_name(ret->name) && kube_is_name(ret->uid);
 }
 

@@ -92,7 +92,7 @@ void pod_map(const struct pod *p, const struct id_rules *rules, const struct clu
 /* The gate's drain IDs are NAME/UID/NONCE/NODE. They tell every replica which pod was allowed to stop. */
 struct pod_ref {
         char name[DRAIN_TEXT_MAX], uid[DRAIN_TEXT_MAX];
-        char node[17]; /* a digest of its Kubernetes node's name; empty from an earlier release */
+        char node[17]; /* a digest of its Kubernetes node's name */
 };
 
 /* Empty if it does not fit, which lets the driver choose an ID. */

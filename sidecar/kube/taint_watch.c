@@ -138,9 +138,7 @@ static void on_cluster(const struct controller_result *reply, void *userdata)
                 reason_format(&w->trouble, "%s", reply->message);
                 end_round(w);
         } else if (!c->demotions) { /* the gate might replace an operator's notice */
-                reason_format(&w->trouble, "%s",
-                              c->slot_unreadable ? "the drain slot cannot be read"
-                                                 : "the controller does not support demotions: upgrade it");
+                reason_format(&w->trouble, "the drain slot cannot be read");
                 end_round(w);
         } else {
                 w->may_have_notices = taint_has_notices(c->demotions);

@@ -117,7 +117,6 @@ int kube_parse_set(const json_t *o, struct kube_set *ret)
         text_copy(s.revision, sizeof(s.revision), text_at(o, "status", "updateRevision"));
         text_copy(s.job, sizeof(s.job), json_get_text(notes, "stepdown/roll-job"));
         text_copy(s.zookeeper, sizeof(s.zookeeper), json_get_text(notes, "stepdown/zookeeper"));
-        s.is_automatic = json_has_text(notes, "stepdown/roll-automatic", "true");
         s.generation = json_get_int(json_object_get(o, "metadata"), "generation", 0);
         s.ordinals = statefulset_ordinals(o);
         s.on_delete = strcmp(text_at(json_object_get(o, "spec"), "updateStrategy", "type"), "OnDelete") == 0;

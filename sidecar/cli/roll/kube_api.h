@@ -29,7 +29,6 @@ struct kube_set {                    /* a StatefulSet */
         /* From the Helm chart's annotations; "" without them. */
         char job[64];       /* the Job that checks this revision */
         char zookeeper[64]; /* the StatefulSet of the release's own ensemble */
-        bool is_automatic;  /* roll.automatic is true, and not only unset */
         bool on_delete;
         bool stale; /* its controller has not seen the latest spec, so the revision may be an old one */
 };

@@ -17,7 +17,7 @@ struct job {
         struct kube_target target;
         struct kube_set set; /* as first read with this Job's name */
         struct ensemble_watch ensemble;
-        bool is_manual, is_alone;
+        bool is_alone;
         int status;        /* anything but CLI_OK ends a wait */
         struct reason why; /* of the current wait */
 };
@@ -55,20 +55,6 @@ static enum job_wait claim_revision(struct job *j, struct kube_pods *ret_pods)
                 return JOB_WAIT_REVISION;
         }
         memcpy(j->setup->record->revision, set.revision, sizeof(set.revision));
-        return JOB_WAIT_NONE;
-}
-
-static enum job_wait read_consent(struct job *j)
-{
-        json_auto_t *service = NULL, *account = NULL;
-
-        if (j->set.is_automatic)
-                return JOB_WAIT_NONE;
-        service = call(j, "GET", "api", "services/stepdown-brokers", NULL);
-        account = service ? call(j, "GET", "api", "serviceaccounts/stepdown-upgrade", NULL) : NULL;
-        if (!account)
-                return JOB_WAIT_API;
-        j->is_manual = !job_rolls_by_default(service, account);
         return JOB_WAIT_NONE;
 }
 
@@ -128,9 +114,9 @@ static enum job_wait plan(struct job *j)
 static enum job_wait prepare(struct job *j)
 {
         cleanup_with(kube_pods_done) struct kube_pods pods = {0};
-        const enum job_wait wait = claim_revision(j, &pods) ?: read_consent(j);
+        const enum job_wait wait = claim_revision(j, &pods);
 
-        if (wait != JOB_WAIT_NONE || j->is_manual)
+        if (wait != JOB_WAIT_NONE)
                 return wait;
         /* This stops no broker, so a revert repairs these pods whatever else it waits for. */
         if (!j->setup->options->brokers &&
@@ -162,14 +148,14 @@ static void await(struct job *j, enum job_wait (*step)(struct job *j))
 
 static bool expire(struct job *j)
 {
-        json_auto_t *patch = json_pack("{s:{s:i}}", "spec", "ttlSecondsAfterFinished", JOB_EXPIRY_S);
-        json_auto_t *own = NULL, *patched = NULL;
+        json_auto_t *own = NULL, *patch = NULL, *patched = NULL;
         char resource[80];
 
         (void)snprintf(resource, sizeof(resource), "jobs/%.63s", j->name);
         own = call(j, "GET", "apis/batch", resource, NULL);
-        if (!own || job_is_hook(own))
-                return own != NULL;
+        if (!own)
+                return false;
+        patch = json_pack("{s:{s:i}}", "spec", "ttlSecondsAfterFinished", job_expiry_s(own));
         patched = call(j, "PATCH", "apis/batch", resource, patch);
         return patched != NULL;
 }
@@ -201,11 +187,7 @@ int roll_job_run(const struct roll_setup *setup, int (*run)(const struct roll_se
                 return cli_fail(CLI_USAGE, "roll", "%s", j.why.text);
         (void)signal(SIGTERM, on_sigterm);
         await(&j, prepare);
-        if (j.is_manual) {
-                printf("This release does not roll automatically: set roll.automatic=true, or run "
-                       "manifests/roll %s.\n",
-                       j.target.namespace);
-        } else if (j.status == CLI_OK && setup->record->roll.n > 0) {
+        if (j.status == CLI_OK && setup->record->roll.n > 0) {
                 j.status = run(setup);
                 await(&j, check_zookeeper);
         }

@@ -20,18 +20,6 @@ bool job_has_waited_enough(struct job_clocks *clocks, enum job_wait wait, int64_
         return clocks->spent_ms[wait] >= patience_ms(wait, o);
 }
 
-static const char *creation_time(const json_t *o)
-{
-        return json_get_text(json_object_get(o, "metadata"), "creationTimestamp");
-}
-
-/* `helm template` cannot tell a new release from an upgrade. A new one creates its accounts before its
- * Services, so an older Service is from a chart whose users roll by hand. */
-bool job_rolls_by_default(const json_t *service, const json_t *account)
-{
-        return strcmp(creation_time(service), creation_time(account)) >= 0;
-}
-
 static const struct pod *find_pod(const struct kube_pods *pods, int32_t ordinal)
 {
         for (int32_t i = 0; i < pods->n; i++)
@@ -81,13 +69,16 @@ enum job_ending job_judge_ending(const char *name, bool has_succeeded, const str
         return has_succeeded || is_superseded ? JOB_EXPIRES : JOB_STAYS;
 }
 
-bool job_is_hook(const json_t *job)
+int job_expiry_s(const json_t *job)
 {
         const json_t *fields = json_object_get(json_object_get(job, "metadata"), "managedFields");
 
-        for (size_t i = 0; i < json_array_size(fields); i++)
-                if (strstr(json_get_text(json_array_get(fields, i), "manager"), "argocd"))
-                        return true;
-        /* The chart sets this only if Helm itself installs it. */
-        return json_object_get(json_object_get(job, "spec"), "ttlSecondsAfterFinished");
+        for (size_t i = 0; i < json_array_size(fields); i++) {
+                const char *manager = json_get_text(json_array_get(fields, i), "manager");
+
+                /* These replace a hook whenever they apply a revision, so its log can stay. */
+                if (strstr(manager, "helm") || strstr(manager, "argocd"))
+                        return JOB_HOOK_EXPIRY_S;
+        }
+        return JOB_EXPIRY_S;
 }

@@ -4,7 +4,8 @@
 
 #include "cli/roll/pod_plan_core.h"
 
-#define JOB_EXPIRY_S 10
+#define JOB_EXPIRY_S      10
+#define JOB_HOOK_EXPIRY_S (7 * 24 * 3600)
 
 /* In the order in which they are checked. */
 enum job_wait {
@@ -27,10 +28,6 @@ struct job_clocks {
 bool job_has_waited_enough(struct job_clocks *clocks, enum job_wait wait, int64_t elapsed_ms,
                            const struct roll_options *o);
 
-/* Whether a release without a value for roll.automatic rolls, by the brokers' Service and the Job's account.
- */
-bool job_rolls_by_default(const json_t *service, const json_t *account);
-
 struct ensemble_watch {
         int32_t ordinal; /* of the server that is awaited */
         struct pod_clocks clocks;
@@ -51,5 +48,5 @@ enum job_ending {
 /* @before is the StatefulSet as the Job @name began its roll; zeroed if it has not. */
 enum job_ending job_judge_ending(const char *name, bool has_succeeded, const struct kube_set *before,
                                  const struct kube_set *now);
-/* Whether the tool that has created @job replaces it whenever it applies a revision. */
-bool job_is_hook(const json_t *job);
+/* How long @job stays after JOB_EXPIRES, which depends on the tool that has created it. */
+int job_expiry_s(const json_t *job);

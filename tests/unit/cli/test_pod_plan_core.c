@@ -178,15 +178,21 @@ static void only_a_job_that_has_failed_by_itself_stays(void **state)
         assert_int_equal(job_judge_ending("a", false, &own, &reverted), JOB_REPEATS);
 }
 
-static void a_release_that_is_older_than_its_account_rolls_by_hand(void **state)
+static int expiry_s(const char *manager)
 {
-        json_auto_t *early = json_pack("{s:{s:s}}", "metadata", "creationTimestamp", "2026-01-01T00:00:00Z");
-        json_auto_t *late = json_pack("{s:{s:s}}", "metadata", "creationTimestamp", "2026-01-01T00:00:01Z");
+        json_auto_t *job = json_pack("{s:{s:[{s:s}, {s:s}]}}", "metadata", "managedFields", "manager",
+                                     "kube-controller-manager", "manager", manager);
 
+        return job_expiry_s(job);
+}
+
+static void only_a_hook_keeps_its_log(void **state)
+{
         (void)state;
-        assert_true(job_rolls_by_default(early, early));
-        assert_true(job_rolls_by_default(late, early));
-        assert_false(job_rolls_by_default(early, late));
+        assert_int_equal(expiry_s("helm"), JOB_HOOK_EXPIRY_S);
+        assert_int_equal(expiry_s("helm-controller"), JOB_HOOK_EXPIRY_S);
+        assert_int_equal(expiry_s("argocd-controller"), JOB_HOOK_EXPIRY_S);
+        assert_int_equal(expiry_s("kubectl-client-side-apply"), JOB_EXPIRY_S);
 }
 
 int main(void)
@@ -202,7 +208,7 @@ int main(void)
                 cmocka_unit_test(each_wait_of_a_job_has_its_own_clock),
                 cmocka_unit_test(an_ensemble_is_whole_when_every_pod_is_current_and_ready),
                 cmocka_unit_test(only_a_job_that_has_failed_by_itself_stays),
-                cmocka_unit_test(a_release_that_is_older_than_its_account_rolls_by_hand),
+                cmocka_unit_test(only_a_hook_keeps_its_log),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

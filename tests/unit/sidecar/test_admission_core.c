@@ -243,13 +243,13 @@ static void only_an_empty_broker_skips_the_slot(void **state)
 static void a_holder_blocks_other_online_nodes_and_its_own_successor(void **state)
 {
         (void)state;
-        holder = (struct doc_drain){.broker = 100, .state = "draining", .id = "k-broker-0/u1/abc"};
+        holder = (struct doc_drain){.broker = 100, .state = "draining", .id = "k-broker-0/u1/abc/0123"};
         cluster.common.holders.n = 1;
         assert_answer(read_cluster("k-broker-1", READY RUNNING), ADMISSION_WAITS,
                       "node 100 holds the drain slot");
         assert_int_equal(read_cluster("k-controller-2", READY RUNNING), ADMISSION_DRAIN);
         assert_int_equal(read_cluster("k-broker-0", READY RUNNING), ADMISSION_DRAIN);
-        holder.id = "k-broker-0/u0/abc";
+        holder.id = "k-broker-0/u0/abc/0123";
         assert_int_equal(read_cluster("k-broker-0", READY RUNNING), ADMISSION_END_PREVIOUS);
         assert_string_equal(a.previous, holder.id);
 }
@@ -328,8 +328,8 @@ static void only_a_ready_new_pod_proves_a_restart(void **state)
         assert_true(pods_replace(pod_list("k-0-x7k2p", "", READY RUNNING), &old));
         assert_false(pods_replace(pod_list("k-0", "", RUNNING), &old));
         assert_false(pods_replace(NULL, &old));
-        assert_false(pod_of_drain("Zm9v_-", &old) || pod_of_drain("a/b", &old) ||
-                     pod_of_drain("../b/c", &old));
+        assert_false(pod_of_drain("Zm9v_-", &old) || pod_of_drain("a/b/c", &old) ||
+                     pod_of_drain("../b/c/d", &old));
 }
 
 static const struct finding *judge_pods(const char *const *names)
@@ -406,7 +406,7 @@ static void an_unused_grant_passes_to_another_pod_first(void **state)
         const json_t *running = pod_list("k-broker-0", "", READY RUNNING);
 
         (void)state;
-        holder = (struct doc_drain){.broker = 100, .state = "draining", .id = "k-broker-0/u1/abc"};
+        holder = (struct doc_drain){.broker = 100, .state = "draining", .id = "k-broker-0/u1/abc/0123"};
         cluster.common.holders.n = 1;
         for (int64_t phase = GRANT_FRESH; phase <= GRANT_ABANDONED; phase++) {
                 grants_note(&grants, holder.id, 1 + phase * GRANT_PHASE_MS);
@@ -503,18 +503,7 @@ static void a_pod_with_two_budgets_takes_no_slot(void **state)
 
 static void another_cluster_in_the_namespace_does_not_match(void **state)
 {
-        json_t *rows = parse("[]");
-
         (void)state;
-        assert_false(gate_doctor_rows_match(rows));
-        assert_int_equal(
-                gate_doctor_add_pods(rows, pod_list("k-broker-1", "", RUNNING), &a.policy.rules, &cluster),
-                0);
-        assert_true(gate_doctor_rows_match(rows));
-        assert_int_equal(
-                gate_doctor_add_pods(rows, pod_list("j-broker-0", "", RUNNING), &a.policy.rules, &cluster),
-                0);
-        assert_false(gate_doctor_rows_match(rows));
         assert_contains(map("j-broker-0", "").why.text, "another pod");
 }
 

@@ -117,8 +117,8 @@ class StandAlone(SidecarCase):
         self.assertTrue(self.evict("web-0")["allowed"])
         self.assertEqual(self.last_headers["Connection"], "close")
 
-    def test_policy_fail_allows_only_the_unready_pod(self):
-        self.start(GATE_FAILURE_POLICY="fail", NO_CONTROLLER_BUDGET="1ms")
+    def test_by_default_it_allows_only_the_unready_pod(self):
+        self.start(NO_CONTROLLER_BUDGET="1ms")
         for _ in range(3):
             self.assertEqual(self.evict("kafka-0")["status"]["code"], 429)
         self.assertTrue(self.evict("kafka-1")["allowed"])
@@ -126,7 +126,7 @@ class StandAlone(SidecarCase):
         self.assertEqual(set(self.api.events), {("uid-0", "StopRejected")})
 
     def test_policy_ignore_gives_up_after_its_budget(self):
-        self.start(NO_CONTROLLER_BUDGET="1ms")
+        self.start(GATE_FAILURE_POLICY="ignore", NO_CONTROLLER_BUDGET="1ms")
         wait_until("the eviction is allowed", lambda: self.evict("kafka-0")["allowed"])
         self.assertIn("gate.failure.policy is ignore", self.evict("kafka-0")["warnings"][0])
         wait_until("the Event", lambda: ("uid-0", "StopUnchecked") in self.api.events)
