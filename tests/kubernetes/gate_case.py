@@ -40,7 +40,7 @@ ACLS = (
 
 def import_programs(plane, build, root, image="localhost/stepdown:test"):
     """Packs the programs of @build, because the Containerfile takes minutes."""
-    for program, folder in (("sidecar/stepdown-sidecar", "usr/sbin"), ("broker/cli/stepdown", "usr/bin")):
+    for program, folder in (("sidecar/stepdown-sidecar", "usr/sbin"), ("sidecar/cli/stepdown", "usr/bin")):
         (root / folder).mkdir(parents=True)
         shutil.copy(build / program, root / folder)
     plane.import_image(image, ["/bin/sh"], root=root)
@@ -95,7 +95,7 @@ class GateCase(unittest.TestCase):
     @classmethod
     def stepdown(cls, *args, **options):
         return cls.plane.run(
-            cls.plane.build / "broker/cli/stepdown", *args, "--bootstrap-server", cls.clients.bootstrap, **options
+            cls.plane.build / "sidecar/cli/stepdown", *args, "--bootstrap-server", cls.clients.bootstrap, **options
         )
 
     @classmethod

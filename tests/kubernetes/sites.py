@@ -279,7 +279,7 @@ class RealSite(Site):
 
     def stepdown(self, *args, **options):
         return self.plane.run(
-            self.plane.build / "broker/cli/stepdown", *args, "--bootstrap-server", self.addresses(9092), **options
+            self.plane.build / "sidecar/cli/stepdown", *args, "--bootstrap-server", self.addresses(9092), **options
         )
 
     def overview(self):

@@ -12,6 +12,7 @@ from pathlib import Path
 import yaml
 
 import cluster as c
+import rendering
 from certificates import Authority
 from kubelet_runner import find
 
@@ -84,9 +85,7 @@ class Chart(unittest.TestCase):
         self.assertNotIn("gate.leaving.taints", self.check_config())
         self.assertIn("leave out values and effects", self.check_config("gate.leaving.taints=a:NoSchedule"))
 
-    def test_only_a_gate_without_exits_gets_their_key(self):
-        self.render()
-        self.assertNotIn("wait.exits", self.config)
+    def test_the_exits_can_be_limited(self):
         self.render(waitExits="dead")
         self.assertEqual(self.config["wait.exits"], "dead")
         self.assertNotIn("wait.exits", self.check_config())
@@ -119,7 +118,7 @@ class Chart(unittest.TestCase):
                 {"key": "c", "operator": "NotIn", "values": ["x", "y"]},
             ]
         }
-        self.render(selector=selector, deletions=True, nodeId={"names": ""})
+        self.render(selector=selector, podPattern="k-[0-9]+", nodeId={"names": ""})
         self.assertEqual((self.config["gate.selector"], self.config["gate.id.names"]), ("a,!b,c notin (x,y)", ""))
         self.assertEqual([w.get("objectSelector") for w in self.webhooks], [None, None, selector, selector])
 
@@ -143,7 +142,7 @@ class Chart(unittest.TestCase):
             self.render(mode=mode, failurePolicy="Fail", deletions=True)
             self.assertEqual([w["failurePolicy"] for w in self.webhooks], policies * 2)
 
-    def test_a_new_release_fails_closed_for_the_names_of_kafkas_pods(self):
+    def test_it_fails_closed_for_the_names_of_kafkas_pods(self):
         for values, names in (
             ({"preset": "strimzi"}, ["c-kafka-0", "c-pool-a-1000"]),
             ({"preset": "bitnami"}, ["c-kafka-broker-0", "c-controller-12"]),
@@ -155,8 +154,8 @@ class Chart(unittest.TestCase):
             self.render(**values)
             pattern, others = self.config["gate.pod.pattern"], ["db-0", "c-entity-operator-5d8f7c9b64-x7k2p", "ab"]
             self.assertEqual([name for name in names + others if re.search(pattern, name)], names)
-            self.assertEqual([w["failurePolicy"] for w in self.webhooks], ["Fail", "Ignore"])
-            closed, rest = (w["matchConditions"][-1]["expression"] for w in self.webhooks)
+            self.assertEqual([w["failurePolicy"] for w in self.webhooks], ["Fail", "Ignore"] * 2)
+            closed, rest = (w["matchConditions"][-1]["expression"] for w in self.webhooks[:2])
             self.assertIn(pattern, closed)
             self.assertEqual(rest, f"!{closed}")
 
@@ -166,7 +165,7 @@ class Chart(unittest.TestCase):
             self.assertEqual(found["metadata"]["annotations"], own | {"admissions.enforcer/disabled": "true"})
 
     def test_every_namespaced_object_names_its_namespace(self):
-        for d in self.render("--is-upgrade", **EVERYTHING):
+        for d in self.render(**EVERYTHING):
             cluster_wide = d["kind"].startswith(("Cluster", "Validating"))
             self.assertEqual(d["metadata"].get("namespace"), None if cluster_wide else "prod", d["kind"])
 
@@ -182,8 +181,8 @@ class Chart(unittest.TestCase):
     def test_the_platform_values_reach_the_gate_and_its_verification(self):
         documents = self.render(**EVERYTHING)
         deployment = find(documents, "Deployment", "g")["spec"]
-        (job,) = (d["spec"] for d in documents if d["kind"] == "Job")
-        for pod in (deployment["template"], job["template"]):
+        before, after = (d["spec"] for d in documents if d["kind"] == "Job")
+        for pod in (deployment["template"], before["template"], after["template"]):
             self.assertEqual(pod["metadata"]["annotations"]["team"], "events")
             self.assertEqual((pod["spec"]["hostNetwork"], pod["spec"]["dnsPolicy"]), (True, "ClusterFirstWithHostNet"))
             self.assertEqual(pod["spec"]["affinity"], EVERYTHING["affinity"])
@@ -207,19 +206,31 @@ class Chart(unittest.TestCase):
             self.assertEqual(deployment["strategy"]["rollingUpdate"]["maxSurge"], surge)
 
     def test_an_upgrade_is_verified_first_unless_it_only_warns(self):
-        def hooks(*options, **values):
-            jobs = (d for d in self.render(*options, **values) if d["kind"] == "Job")
+        def hooks(**values):
+            jobs = (d for d in self.render(**values) if d["kind"] == "Job")
             return {hook for job in jobs for hook in job["metadata"]["annotations"]["helm.sh/hook"].split(",")}
 
-        self.assertEqual(hooks(), {"post-install", "post-upgrade", "test"})
-        self.assertEqual(hooks("--is-upgrade"), {"pre-upgrade", "post-install", "post-upgrade", "test"})
-        self.assertEqual(hooks("--is-upgrade", mode="warn"), {"test"})
+        self.assertEqual(hooks(), {"pre-upgrade", "post-install", "post-upgrade", "test"})
+        self.assertEqual(hooks(mode="warn"), {"test"})
 
-    def test_without_a_cluster_deletions_stay_as_they_were_released(self):
-        for values, checked in (({}, False), ({"deletions": False}, False), ({"deletions": True}, True)):
+    def test_an_upgrade_renders_what_an_installation_does(self):
+        """test_real_gate_release.py compares both with a cluster's."""
+        self.assertEqual(*(rendering.objects(template(EVERYTHING, *options).stdout)
+                           for options in ((), ("--is-upgrade",))))
+
+    def test_it_checks_deletions_and_fails_closed_unless_told_otherwise(self):
+        for values, checked in (({}, True), ({"deletions": None, "failurePolicy": ""}, True),
+                                ({"deletions": False}, False)):
             self.render(**values)
             self.assertEqual((self.config["gate.deletions"], len(self.webhooks)), (checked, 4 if checked else 2))
-            self.assertEqual("# WARNING: pod deletions are not checked" in template(values).stdout, not values)
+            self.assertEqual((self.config["gate.failure.policy"], self.webhooks[0]["failurePolicy"]), ("fail", "Fail"))
+
+    def test_only_a_gate_that_fails_closed_needs_the_names_of_a_selectors_pods(self):
+        selector = {"matchLabels": {"app": "kafka"}}
+        self.assertIn("selector needs podPattern", template({"selector": selector}).stderr)
+        for way_out in ({"mode": "warn"}, {"failurePolicy": "Ignore"}):
+            self.render(selector=selector, **way_out)
+            self.assertEqual(self.check_config(), "configuration is valid\n")
 
     def test_bad_values_and_settings_are_explained(self):
         for values, message in (

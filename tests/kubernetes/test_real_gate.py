@@ -79,9 +79,8 @@ class StrimziPods(GateCase):
         with self.broken("my-cluster-dual-0"):
             self.assertEqual(self.api.evict("my-cluster-data-11").status, 429)
 
-    def test_an_upgrade_keeps_the_failure_policy(self):
+    def test_the_doctor_warns_of_a_gate_that_fails_open(self):
         self.upgrade("failurePolicy=Ignore")
-        self.upgrade("failurePolicy=")
         webhooks = self.plane.get("validatingwebhookconfiguration", WEBHOOK)["webhooks"]
         self.assertEqual({w["failurePolicy"] for w in webhooks}, {"Ignore"})
         self.assertRegex(self.doctor().stdout, "warning +failure_policy")
@@ -239,7 +238,7 @@ class StrimziPods(GateCase):
         self.assertIn("is forbidden", self.api.evict(pod).message)
         self.uninstall()
         self.setUp()
-        self.force_upgrade("cluster=my-cluster,selector.matchLabels.app=other")
+        self.force_upgrade("cluster=my-cluster,selector.matchLabels.app=other,podPattern=my-cluster-.+-[0-9]+")
         self.assertEqual(self.failures(), {"pods": "no running pod matches app=other"})
         self.plane.kubectl("delete", "validatingwebhookconfiguration", WEBHOOK)
         self.assertEqual(self.failures()["webhook"], "a test eviction did not reach the gate")

@@ -11,6 +11,7 @@ from certificates import Authority
 from control_plane import NODE_ADDRESS
 from gate_case import CHART, import_programs
 from kafka_pods import Background, is_ready
+from rendering import assert_same_as_template
 from sites import SET, FakeSite, Idle, SiteCase
 
 sys.path.append(str(c.ROOT / "tests/upgrade"))
@@ -40,6 +41,10 @@ class ReleaseCase(SiteCase):
     def doctor(self):
         return self.site.kubectl("exec", "deployment/stepdown-gate", "--", "stepdown", "doctor", check=False).stdout
 
+    def assert_same_as_template(self):
+        assert_same_as_template(self, lambda *args: self.site.helm(" ".join(map(str, args))).stdout, "stepdown-gate",
+                                CHART, self.site.dir)
+
     def stop_gate(self):
         self.site.kubectl("scale", "deployment/stepdown-gate", "--replicas=0")
         c.wait_for("the gate is down", lambda: not self.site.gates())
@@ -50,18 +55,22 @@ class Release(ReleaseCase):
         super().setUp()
         self.site.install()
 
-    def test_a_new_release_holds_no_elections_and_an_upgrade_changes_nothing(self):
-        def config():
-            return self.site.kubectl("get", "deployment/stepdown-gate", "-o",
-                                     "jsonpath={.spec.template.metadata.annotations}").stdout
+    def test_it_renders_the_same_whatever_is_installed(self):
+        self.assert_same_as_template()
+        self.upgrade("--no-hooks --set failurePolicy=Ignore,deletions=false")
+        self.assertEqual(self.policy(), {"evictions": "Ignore"})
+        self.assert_same_as_template()
+        self.site.helm(f"upgrade stepdown-gate {CHART} --no-hooks {self.site.values()}")
+        self.assertEqual(self.policy(), {"evictions": "Fail", "deletions": "Fail"})
+        self.assert_same_as_template()
 
-        self.upgrade("--no-hooks")
-        self.assertIn("drain.slot.leaders.wait: 0", config())
-        earlier = config().replace("drain.slot.leaders.wait: 0", "")
-        self.site.kubectl("patch", "deployment/stepdown-gate", "--field-manager=helm", "-p",
-                          '{"spec":{"template":{"metadata":{"annotations":' + earlier + "}}}}")
-        rendered = self.upgrade("--no-hooks --dry-run=server").stdout
-        self.assertEqual(("gate.selector" in rendered, "leaders.wait" in rendered), (True, False))
+    def test_a_gate_that_is_down_blocks_neither_other_pods_nor_its_own_repair(self):
+        self.add_pod("postgres-0", {})
+        self.stop_gate()
+        self.assertEqual((self.site.evict(f"{SET}-1").status, self.site.delete(1).status), (500, 500))
+        self.assertTrue(self.site.evict("postgres-0").ok)
+        self.site.kubectl("scale", "deployment/stepdown-gate", "--replicas=2")
+        self.site.wait_gate()
 
     def test_wrong_values_fail_the_upgrade_and_change_nothing(self):
         self.assertEqual(self.policy(), {"evictions": "Fail", "deletions": "Fail"})
@@ -69,7 +78,7 @@ class Release(ReleaseCase):
         for value, cause in (
             ("kafka.bootstrap=10.79.0.1:9", "failed credentials"),
             ("cluster=other", "no running pod"),
-            ("selector.matchLabels.app=other", "no running pod"),
+            ("selector.matchLabels.app=other,podPattern=other", "no running pod"),
         ):
             upgrade = self.upgrade(f"--wait --set {value}", check=False)
             self.assertNotEqual(upgrade.returncode, 0)
@@ -201,46 +210,34 @@ class Release(ReleaseCase):
         self.assertTrue(self.site.evict(f"{SET}-1").ok and self.site.delete(2).ok)
 
 
-class FromRelease(ReleaseCase):
+class FromLastRelease(ReleaseCase):
     @classmethod
     def setUpClass(cls):
         try:
-            build = release.build(release.FOURTH)
+            build = release.build(release.LAST)
         except release.NoHistoryError as e:
             raise unittest.SkipTest(str(e)) from e
         super().setUpClass()
         import_programs(cls.plane, build, cls.dir / "old", "localhost/stepdown:old")
         cls.old_chart = build.parent / "manifests/helm/stepdown-gate"
 
-    def check_upgraded(self, policy):
-        self.site.kubectl("rollout", "status", "deployment/stepdown-gate")
+    def assert_protects_with(self, image):
+        self.site.kubectl("rollout", "status", "deployment/stepdown-gate", "--timeout=300s")
         self.site.wait_gate()
-        self.assertEqual(self.policy(), policy)
-        self.assertRegex(
-            self.doctor(), "ok +scope" if "deletions" in policy else "warning +scope +pod deletions are NOT"
-        )
+        self.assertEqual({pod["spec"]["containers"][0]["image"] for pod in self.site.gates()}, {image})
+        self.assertEqual(self.policy(), {"evictions": "Fail", "deletions": "Fail"})
+        self.assertRegex(self.doctor(), "ok +scope")
         self.site.hold(0)
-        self.assertEqual(self.site.evict(f"{SET}-1").status, 429)
+        self.assertEqual((self.site.evict(f"{SET}-1").status, self.site.delete(1).status), (429, 429))
+        self.site.release(0)
+        self.site.wait_healthy()
 
-    def test_reused_values_keep_the_policy(self):
+    def test_reused_values_upgrade_and_roll_back(self):
         self.site.install("--set image=localhost/stepdown:old", self.old_chart)
         self.upgrade("--wait --set image=localhost/stepdown:test")
-        self.check_upgraded({"evictions": "Fail"})
-
-    def test_values_that_are_left_out_keep_the_policy(self):
-        self.site.install("--set image=localhost/stepdown:old,deletions=true,failurePolicy=Ignore", self.old_chart)
-        self.site.helm(f"upgrade stepdown-gate {CHART} --wait {self.site.values()}")
-        self.check_upgraded({"evictions": "Ignore", "deletions": "Ignore"})
-
-    def test_the_rendered_chart_keeps_the_policy(self):
-        self.site.publish_login()
-        for chart, image in ((self.old_chart, "old"), (CHART, "test")):
-            self.site.helm(
-                f"template stepdown-gate {chart} {self.site.values()} --set image=localhost/stepdown:{image} "
-                "| kubectl apply -f -"
-            )
-            self.site.kubectl("rollout", "status", "deployment/stepdown-gate")
-        self.check_upgraded({"evictions": "Fail"})
+        self.assert_protects_with("localhost/stepdown:test")
+        self.site.helm("rollback stepdown-gate --wait")
+        self.assert_protects_with("localhost/stepdown:old")
 
 
 if __name__ == "__main__":

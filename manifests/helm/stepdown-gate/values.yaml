@@ -13,7 +13,7 @@ kraftController: kraftcontroller
 # A label selector (matchLabels, matchExpressions) for all broker and controller pods. It replaces the preset's.
 selector: {}
 # An extended regular expression for the whole names of those pods, whose evictions fail while the gate is down.
-# Empty: the preset's, or with `selector` every name that ends in a number. `stepdown doctor` checks it.
+# Required with `selector`; otherwise the preset has one. `stepdown doctor` checks it.
 podPattern: ""
 
 # How to find a pod's node ID, in addition to the hosts that the nodes advertise.
@@ -34,11 +34,9 @@ kafka:
 # enforce, or warn: allow everything, and report what would be rejected.
 mode: enforce
 # Also check pod deletions, by which operators and RollingUpdate restart pods.
-# null: true for a new release, while an upgraded one keeps its setting. `helm template` cannot tell, and uses false.
-deletions: null
+deletions: true
 # While the gate is down or cannot reach Kafka: Fail rejects the stops of Kafka's pods, and Ignore allows them.
-# Empty: Fail for a new release, while an upgraded one keeps its policy.
-failurePolicy: ""
+failurePolicy: Fail
 # Which exits end a wait that is proven not to help: all, or dead, with which only a pod that is down or not ready
 # passes during an outage.
 waitExits: all
@@ -47,7 +45,6 @@ waitExits: all
 leavingTaints: []
 
 # More keys of stepdown-sidecar.yaml(5), such as stop.mode or drain.slot.max.unavailable.
-# A new release sets drain.slot.leaders.wait to 0, so that it holds no elections. With `helm template`, set that here.
 config: {}
 
 webhook:

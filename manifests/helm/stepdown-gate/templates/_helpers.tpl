@@ -45,53 +45,36 @@ koperator:
 {{- end }}
 {{- if or .Values.selector.matchLabels .Values.selector.matchExpressions }}
 {{- $_ := set $pods "selector" .Values.selector }}
-{{- $_ := set $pods "pattern" ".+-[0-9]+" }}
+{{- $_ := unset $pods "pattern" }}
 {{- end }}
-{{- $_ := set $pods "pattern" (printf "^(%s)$" (.Values.podPattern | default $pods.pattern)) }}
+{{- with .Values.podPattern | default $pods.pattern }}
+{{- $_ := set $pods "pattern" (printf "^(%s)$" .) }}
 {{- $_ := mustRegexMatch $pods.pattern "" }}
+{{- end }}
 {{- range $method, $value := .Values.nodeId }}
 {{- if kindIs "string" $value }}
 {{- $_ := set $pods $method $value }}
 {{- end }}
 {{- end }}
 {{- $_ := required "set preset (strimzi, bitnami, confluent or koperator) or selector" $pods.selector }}
+{{- /* A guess would block other applications' pods while the gate is down, or let Kafka's pass. */}}
+{{- if and (include "gate.failsClosed" .) (not $pods.pattern) }}
+{{- fail "selector needs podPattern, because an eviction has no labels: set it to a regular expression for the names of Kafka's pods, such as kafka-[0-9]+" }}
+{{- end }}
 {{- toJson $pods }}
 {{- end }}
 
-{{/* The installed release's sidecar.yaml; empty for a new one. Chart 0.2.0 recorded it only in a ConfigMap. */}}
-{{- define "gate.installedConfig" -}}
-{{- $deployment := lookup "apps/v1" "Deployment" .Release.Namespace .Release.Name }}
-{{- $installed := dig "spec" "template" "metadata" "annotations" "stepdown/sidecar.yaml" "" $deployment }}
-{{- if and $deployment (not $installed) }}
-{{- $installed = lookup "v1" "ConfigMap" .Release.Namespace .Release.Name | dig "data" "sidecar.yaml" "" }}
-{{- end }}
-{{- $installed }}
-{{- end }}
-
-{{/* The user's choice, or else the installed release's. */}}
 {{- define "gate.failurePolicy" -}}
-{{- $installed := get (include "gate.installedConfig" . | fromYaml) "gate.failure.policy" }}
-{{- .Values.failurePolicy | default (title $installed) | default "Fail" }}
+{{ .Values.failurePolicy | default "Fail" }}
 {{- end }}
 
-{{/* "true" or empty. Before chart 0.4.0, only the webhook configuration recorded it. */}}
-{{- define "gate.installedDeletions" -}}
-{{- $found := get (include "gate.installedConfig" . | fromYaml) "gate.deletions" }}
-{{- $name := printf "%s.%s" .Release.Name .Release.Namespace }}
-{{- range (lookup "admissionregistration.k8s.io/v1" "ValidatingWebhookConfiguration" "" $name).webhooks }}
-{{- $found = or $found (hasPrefix "deletions." .name) }}
-{{- end }}
-{{- if $found }}true{{ end }}
+{{/* This and the next are "true" or empty. */}}
+{{- define "gate.failsClosed" -}}
+{{- if and (eq .Values.mode "enforce") (eq (include "gate.failurePolicy" .) "Fail") }}true{{ end }}
 {{- end }}
 
-{{/* "true" or empty. A list is empty only without a cluster, as in `helm template`, which may be an upgrade. */}}
 {{- define "gate.deletions" -}}
-{{- if kindIs "bool" .Values.deletions }}
-{{- if .Values.deletions }}true{{ end }}
-{{- else if include "gate.installedConfig" . }}
-{{- include "gate.installedDeletions" . }}
-{{- else if lookup "v1" "ServiceAccount" .Release.Namespace "" }}true
-{{- end }}
+{{- if ne (toString .Values.deletions) "false" }}true{{ end }}
 {{- end }}
 
 {{/* Takes a label selector, and prints it in kubectl's syntax. */}}
@@ -131,18 +114,11 @@ koperator:
   "gate.probe.pod" (include "gate.probePod" .)
   "gate.tls.cert.file" "/etc/stepdown/webhook/tls.crt"
   "gate.tls.key.file" "/etc/stepdown/webhook/tls.key" }}
-{{- if eq (get $config "gate.failure.policy") "fail" }}
+{{- if and $pods.pattern (eq (get $config "gate.failure.policy") "fail") }}
 {{- $_ := set $config "gate.pod.pattern" $pods.pattern }}
 {{- end }}
-{{- /* An image of 0.4 does not know this key. */}}
-{{- if eq (.Values.waitExits | default "all") "dead" }}
-{{- $_ := set $config "wait.exits" "dead" }}
-{{- end }}
-{{- /* A new release holds no elections, and an upgraded one keeps its behaviour. `helm template` cannot tell. */}}
-{{- $installed := include "gate.installedConfig" . | fromYaml }}
-{{- $isNew := and (not $installed) (lookup "v1" "ServiceAccount" .Release.Namespace "") }}
-{{- if or $isNew (eq (get $installed "drain.slot.leaders.wait" | toString) "0") }}
-{{- $_ := set $config "drain.slot.leaders.wait" 0 }}
+{{- with .Values.waitExits }}
+{{- $_ := set $config "wait.exits" . }}
 {{- end }}
 {{- with .Values.leavingTaints }}
 {{- $_ := set $config "gate.leaving.taints" (join "," .) }}

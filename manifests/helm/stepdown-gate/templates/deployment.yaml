@@ -10,22 +10,6 @@
 {{- end }}
 {{- end }}
 {{- $needsPlace := or .Values.hostNetwork (and $exclusions (gt (int .Values.replicas) 1)) }}
-{{- /* Replicas of chart 0.2.0 mount a ConfigMap. It stays unchanged while they exist, in case this upgrade fails. */}}
-{{- $previous := dict }}
-{{- range (lookup "v1" "Pod" .Release.Namespace "").items }}
-{{- if and (dig "annotations" "stepdown/config-checksum" "" .metadata) (eq (dig "labels" "app.kubernetes.io/instance" "" .metadata) $name) }}
-{{- $previous = lookup "v1" "ConfigMap" $.Release.Namespace $name }}
-{{- end }}
-{{- end }}
-{{- with $previous.data }}
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ $name }}
-  namespace: {{ quote $.Release.Namespace }}
-data: {{ toJson . }}
----
-{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,12 +1,9 @@
 {{- $name := .Release.Name }}
-{{- $wasClosed := eq (get (include "gate.installedConfig" . | fromYaml) "gate.failure.policy") "fail" }}
-{{- $opens := and $wasClosed (eq (include "gate.failurePolicy" .) "Ignore") }}
-{{- $narrows := and (include "gate.installedDeletions" .) (not (include "gate.deletions" .)) }}
 {{- /* These upgrades are the ways out of an outage, so they must not depend on Kafka. */}}
-{{- $relaxes := or (eq .Values.mode "warn") (eq (int .Values.replicas) 0) $opens $narrows }}
-{{- $jobs := list (dict "step" "after" "hooks" (ternary "test" "post-install,post-upgrade,test" (not (empty $relaxes))) "args" (list "--verify-gate" "3min")) }}
+{{- $relaxes := or (eq .Values.mode "warn") (eq (int .Values.replicas) 0) }}
+{{- $jobs := list (dict "step" "after" "hooks" (ternary "test" "post-install,post-upgrade,test" $relaxes) "args" (list "--verify-gate" "3min")) }}
 {{- /* The webhook in force is still the old one, so this tests only the way to Kafka. If it fails, nothing changes. */}}
-{{- if and .Release.IsUpgrade (not $relaxes) }}
+{{- if not $relaxes }}
 {{- $jobs = append $jobs (dict "step" "before" "hooks" "pre-upgrade" "args" (list "--verify-gate" "20s" "--set" "gate.probe.pod=")) }}
 {{- end }}
 {{- range $jobs }}
@@ -22,6 +19,10 @@ metadata:
     helm.sh/hook: {{ .hooks }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
+    {{- if eq .step "before" }}
+    {{- /* Argo CD would also run it before the first sync, which creates its account. */}}
+    argocd.argoproj.io/hook: Skip
+    {{- end }}
 spec:
   backoffLimit: 0
   activeDeadlineSeconds: 600

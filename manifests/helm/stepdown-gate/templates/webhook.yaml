@@ -2,7 +2,7 @@
 {{- $namespace := .Release.Namespace }}
 {{- $webhook := .Values.webhook }}
 {{- $pods := include "gate.pods" . | fromJson }}
-{{- $failsClosed := and (eq .Values.mode "enforce") (eq (include "gate.failurePolicy" .) "Fail") }}
+{{- $failsClosed := not (empty (include "gate.failsClosed" .)) }}
 {{- /* The webhooks outlive a deleted namespace, but the gate's RoleBinding does not. */}}
 {{- $installed := printf "authorizer.serviceAccount('%s', '%s').group('').resource('pods').subresource('eviction').namespace('%s').name('%s').check('create').allowed()" $namespace $name $namespace (include "gate.probePod" .) }}
 {{- /* A new certificate or token in an upgrade would disable the gate until its pods reload them. */}}
@@ -38,10 +38,6 @@ spec:
     - {name: webhook, port: 443, targetPort: webhook}
     - {name: status, port: 9645, targetPort: status}
 ---
-{{- if not (or (kindIs "bool" .Values.deletions) (include "gate.deletions" .)) }}
-{{- /* `helm template` prints no notes. */}}
-# WARNING: pod deletions are not checked, so rolling updates are unprotected. Set deletions=true.
-{{- end }}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
