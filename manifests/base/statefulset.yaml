@@ -123,6 +123,10 @@ spec:
                   fieldPath: metadata.uid
             - name: STEPDOWN_SIDECAR_KUBERNETES_POD
               value: $(POD_NAMESPACE)/$(POD_NAME)/$(POD_UID)
+            - name: STEPDOWN_MEMORY_LIMIT_BYTES  # the broker derives its budgets from it
+              valueFrom:
+                resourceFieldRef:
+                  resource: limits.memory
           terminationMessagePolicy: FallbackToLogsOnError  # a roll that fails shows the broker's own error
           ports:
             - name: kafka
@@ -164,6 +168,8 @@ spec:
             requests:
               cpu: 500m
               memory: 1Gi
+            limits:
+              memory: 2Gi
           volumeMounts:
             - name: config
               mountPath: /etc/stepdown

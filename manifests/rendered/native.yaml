@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/native: change it there.
-# sources: f0bb05417f73dbdf
+# sources: 3de9a7f0195500cc
 ---
 apiVersion: v1
 automountServiceAccountToken: false
@@ -159,6 +159,10 @@ spec:
               fieldPath: metadata.uid
         - name: STEPDOWN_SIDECAR_KUBERNETES_POD
           value: $(POD_NAMESPACE)/$(POD_NAME)/$(POD_UID)
+        - name: STEPDOWN_MEMORY_LIMIT_BYTES
+          valueFrom:
+            resourceFieldRef:
+              resource: limits.memory
         image: stepdown
         lifecycle:
           preStop:
@@ -189,6 +193,8 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 3
         resources:
+          limits:
+            memory: 2Gi
           requests:
             cpu: 500m
             memory: 1Gi

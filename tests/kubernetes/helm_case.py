@@ -15,6 +15,7 @@ from harness import Load
 MANIFESTS = c.ROOT / "manifests"
 SMALL = {"requests": {"cpu": "10m", "memory": "64Mi"}, "limits": {"memory": "512Mi"}}
 COMMON = {"image": "localhost/stepdown:test", "resources": SMALL}
+ONE_NODE = {"antiAffinity": "preferred"}
 ZONE = "topology.kubernetes.io/zone"
 
 
@@ -97,7 +98,7 @@ class HelmCase(unittest.TestCase):
 
     def helm(self, subcommand, namespace, values, check=True):
         path = self.dir / f"values-{namespace}.json"
-        path.write_text(json.dumps({**COMMON, **values}))
+        path.write_text(json.dumps(COMMON | ONE_NODE | values))
         return self.plane.run(
             "helm",
             subcommand,

@@ -82,6 +82,8 @@ class Container:
     def _value(self, entry, known):
         if "valueFrom" not in entry:
             return re.sub(r"\$\((\w+)\)", lambda m: known.get(m[1], m[0]), entry.get("value", ""))
+        if entry["valueFrom"] == {"resourceFieldRef": {"resource": "limits.memory"}}:
+            return str(int(self.spec["resources"]["limits"]["memory"].removesuffix("Gi")) << 30)
         path = entry["valueFrom"]["fieldRef"]["fieldPath"]
         keyed = re.fullmatch(r"metadata\.(annotations|labels)\['(.*)'\]", path)
         if keyed:

@@ -12,10 +12,11 @@ from pathlib import Path
 import cluster as c
 from control_plane import Pods, why_not
 from harness import Load
-from helm_case import COMMON, MANIFESTS, SMALL, HelmCase, host
+from helm_case import COMMON, MANIFESTS, ONE_NODE, SMALL, HelmCase, host
+from rendering import assert_same_as_template
 
 PROGRAMS = {"broker/stepdown-broker": "usr/sbin", "sidecar/stepdown-sidecar": "usr/sbin",
-            "broker/cli/stepdown": "usr/bin"}
+            "sidecar/cli/stepdown": "usr/bin"}
 TOOLS = [f"/bin/{name}" for name in ("sh", "bash", "sleep", "cat", "tr", "wc", "grep", "tail", "curl", "base64", "tar")]
 BROKERS = "app.kubernetes.io/component=broker"
 ROLL = "app.kubernetes.io/component=roll"
@@ -83,7 +84,7 @@ class ReleaseCase(HelmCase):
 
     def setUp(self):
         self.namespace = re.sub(r"^test_", "", self._testMethodName).replace("_", "-")[:30].strip("-")
-        self.values = COMMON | {"zookeeper": {"connect": f"zookeeper:2181/{self.namespace}"}}
+        self.values = COMMON | ONE_NODE | {"zookeeper": {"connect": f"zookeeper:2181/{self.namespace}"}}
         self.create_namespace(self.namespace, brokers=5)
         self.client = Pods(self.plane, self.dir / self.namespace, [host(self.namespace, i) for i in range(3)])
         self.addCleanup(self.remove_pods)
@@ -113,11 +114,10 @@ class ReleaseCase(HelmCase):
     def put_secret(self, name, data):
         self.put("Secret", name, data={key: base64.b64encode(text.encode()).decode() for key, text in data.items()})
 
-    def apply_rendered(self, values, chart=None):
+    def apply_rendered(self, values):
         """Returns the roll's Job, if there is one."""
         path = self.dir / self.namespace / "rendered.yaml"
-        path.write_text(self.run_helm("template", "stepdown", chart or self.chart, "-f",
-                                      self.values_file(values)).stdout)
+        path.write_text(self.run_helm("template", "stepdown", self.chart, "-f", self.values_file(values)).stdout)
         applied = self.kubectl("apply", "-f", path, "-o", "name").stdout.split()
         return next((name for name in applied if "stepdown-roll-" in name), None)
 
@@ -131,9 +131,9 @@ class ReleaseCase(HelmCase):
             ended.result()
         return log
 
-    def install(self, chart=None, **values):
+    def install(self, **values):
         self.values |= values
-        self.run_helm("install", "stepdown", chart or self.chart, "-f", self.values_file(self.values))
+        self.run_helm("install", "stepdown", self.chart, "-f", self.values_file(self.values))
         self.wait_brokers(self.values.get("replicas", 3))
         self.note("installed")
 
@@ -162,6 +162,10 @@ class ReleaseCase(HelmCase):
         revision = self.plane.get("statefulset", "stepdown", "-n", self.namespace)["status"]["updateRevision"]
         self.assertEqual({p["metadata"]["labels"]["controller-revision-hash"] for p in self.brokers().values()},
                          {revision})
+
+    def assert_same_as_template(self):
+        assert_same_as_template(self, lambda *args: self.run_helm(*args).stdout, "stepdown", self.chart,
+                                self.client.dir)
 
     def roll_log(self):
         return self.kubectl("logs", "-l", ROLL, "--tail=-1", check=False).stdout

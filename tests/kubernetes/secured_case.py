@@ -38,7 +38,7 @@ class SecuredCase(ReleaseCase):
         self.write(f"{self.namespace}/values.yaml", self.values)
 
     def shell(self, script, check=True):
-        path = f"{self.plane.build.resolve()}/broker/cli:{self.env['PATH']}"
+        path = f"{self.plane.build.resolve()}/sidecar/cli:{self.env['PATH']}"
         return self.plane.run("bash", "-ec", f"cd {self.client.dir}\n{script}".replace("streams", self.namespace),
                               env=self.env | {"PATH": path}, check=check)
 
@@ -87,7 +87,7 @@ class SecuredCase(ReleaseCase):
     def change_and_renew(self, script, await_roll=lambda _output: None):
         certificate = self.client.dir / "credentials/cluster/tls.crt"
         before, previous = self.uids(), certificate.read_text()
-        self.save_values(config=self.values["config"] | {"super.users": "User:admin"})  # the chart adds User:broker
+        self.save_values(config={"super.users": "User:admin"})  # the chart adds User:broker
         await_roll(self.shell(script).stdout)
         self.wait_brokers(3, replacing=before)
         self.assertNotEqual(renewed := certificate.read_text(), previous)

@@ -10,10 +10,11 @@ from pathlib import Path
 import yaml
 
 import cluster as c
+import rendering
 from kubelet_runner import find, load_manifests
 
 CHART = c.ROOT / "manifests" / "helm" / "stepdown"
-LIKE_OVERLAYS = {"image": "stepdown", "zookeeper": {"connect": "zookeeper:2181"}, "resources": {"limits": None}}
+LIKE_OVERLAYS = {"image": "stepdown", "zookeeper": {"connect": "zookeeper:2181"}, "antiAffinity": "preferred"}
 ALERTS = (c.ROOT / "docs" / "monitoring" / "alerts.yaml").read_text(encoding="utf-8")
 EVERYTHING = {
     "image": "stepdown",
@@ -26,8 +27,8 @@ EVERYTHING = {
 }
 
 
-def template(values, namespace="default"):
-    command = ["helm", "template", "x", CHART, "--namespace", namespace, "--values", "-"]
+def template(values, namespace="default", *options):
+    command = ["helm", "template", "x", CHART, "--namespace", namespace, "--values", "-", *options]
     return subprocess.run(command, input=json.dumps(values), capture_output=True, text=True, check=False)
 
 
@@ -36,18 +37,19 @@ def comparable(documents):
     objects = {}
     for d in documents:
         kind, metadata = d["kind"], d["metadata"]
-        if kind == "Job" or metadata["name"].startswith("stepdown-upgrade"):  # the overlays have manifests/roll
+        # The overlays have manifests/roll.
+        if "helm.sh/hook" in metadata.get("annotations", {}) or metadata["name"].startswith("stepdown-upgrade"):
             continue
         metadata.pop("namespace", None)
         if kind == "ConfigMap":
-            metadata["name"] = "stepdown"  # kustomize appends a hash, and protects it from pruning
-            metadata.pop("annotations", None)
-            d["data"] = {name: yaml.safe_load(text) for name, text in d["data"].items()}
-        elif kind == "StatefulSet":
+            objects["settings"] = {name: yaml.safe_load(text) for name, text in d["data"].items()}
+            continue
+        if kind == "StatefulSet":
             metadata.pop("annotations", None)
             pod = d["spec"]["template"]
             for name in ("broker.yaml", "sidecar.yaml"):
-                pod["metadata"]["annotations"].pop(f"stepdown/{name}", None)
+                if text := pod["metadata"]["annotations"].pop(f"stepdown/{name}", None):
+                    objects.setdefault("settings", {})[name] = yaml.safe_load(text)
             # An overlay may have put a certificate for the pod's name on the admin listener.
             broker = pod["spec"]["containers"][0]
             broker["env"] = [e for e in broker["env"] if e["name"] not in ("POD_IP", "STEPDOWN_ADMIN_ADVERTISED")]
@@ -117,25 +119,30 @@ class Chart(unittest.TestCase):
         for choice in (None, "required", "preferred"):
             self.assertEqual(*(self.templates(antiAffinity=choice, replicas=replicas) for replicas in (3, 6)))
 
-    def test_min_nodes_keeps_its_meaning_unless_anti_affinity_is_set(self):
-        required, preferred = (self.templates(antiAffinity=choice) for choice in ("required", "preferred"))
-        self.assertTrue(all(a != b for a, b in zip(required, preferred, strict=True)))
-        for values, expected in (({}, preferred), ({"minNodes": 1}, preferred),
-                                 ({"minNodes": 3, "antiAffinity": "required"}, required),
-                                 ({"minNodes": 3, "antiAffinity": "preferred"}, preferred)):
-            self.assertEqual(self.templates(**values), expected, values)
-        for nodes, replicas, expected in ((3, 3, [3, 3]), (3, 4, [None, 3]), (4, 4, [4, 4]), (2, 3, [None, None])):
-            pods = [template["spec"] for template in self.templates(minNodes=nodes, replicas=replicas)]
-            self.assertEqual([pod["topologySpreadConstraints"][0].get("minDomains") for pod in pods], expected)
-            self.assertEqual([pod["affinity"] for pod in pods], [pod["spec"]["affinity"] for pod in preferred])
-        self.assertEqual(self.templates(minNodes=3, replicas=4)[0], preferred[0])
+    def test_pods_share_a_node_only_on_request(self):
+        def zookeeper(choice):
+            return {"zookeeper": {"image": "z", "antiAffinity": choice}}
 
-    def test_the_manuals_values_keep_only_the_brokers_or_only_zookeeper_apart(self):
-        shared = {"topologySpreadConstraints": []}
-        for values, expected in (({"minNodes": 3, "replicas": 4}, [False, True]),
-                                 ({"minNodes": 3, **shared}, [False, True]),
-                                 ({"minNodes": 3, "zookeeper": {"image": "z", **shared}}, [True, False])):
-            self.assertEqual(["DoNotSchedule" in str(pod) for pod in self.templates(**values)], expected, values)
+        for values, expected in (({}, [True, True]), ({"antiAffinity": None, "minNodes": None}, [True, True]),
+                                 ({"antiAffinity": "preferred"}, [False, False]),
+                                 (zookeeper("preferred"), [True, False]),
+                                 ({"antiAffinity": "preferred"} | zookeeper("required"), [False, True])):
+            self.assertEqual(["requiredDuringScheduling" in str(pod) for pod in self.templates(**values)], expected)
+
+    def test_an_upgrade_renders_what_an_installation_does(self):
+        """test_real_upgrades.py compares both with a cluster's."""
+        self.assertEqual(*(rendering.objects(template(EVERYTHING, "prod", *options).stdout)
+                           for options in ((), ("--is-upgrade",))))
+
+    def test_the_check_starts_without_what_the_upgrade_may_create(self):
+        extra = {"extraEnv": [{"name": "A", "valueFrom": {"configMapKeyRef": {"name": "a", "key": "a"}}}],
+                 "extraVolumes": [{"name": "b", "projected": {"sources": [{"secret": {"name": "b"}}]}},
+                                  {"name": "c", "secret": {"secretName": "c", "optional": True}}],
+                 "extraVolumeMounts": [{"name": name, "mountPath": f"/{name}"} for name in "bc"]}
+        pods = {d["metadata"]["name"].split("-")[1]: d["spec"]["template"]["spec"]
+                for d in self.render(EVERYTHING | extra) if d["kind"] == "Job"}
+        self.assertEqual(pods["check"]["containers"][0]["args"], ["BROKER_PASSWORD", "A", "/etc/stepdown-tls", "/b"])
+        self.assertEqual(*(str(pods[job]).count("'optional'") + more for job, more in (("check", 0), ("roll", 4))))
 
     def test_the_budget_allows_concurrent_stops_only_behind_the_gate(self):
         for gate, budget in ((True, 3), (False, 1)):
@@ -145,7 +152,8 @@ class Chart(unittest.TestCase):
 
     def test_leaving_taints_give_the_right_to_read_pods_and_nodes(self):
         documents = self.render(LIKE_OVERLAYS | {"evictionGate": {"leavingTaints": ["a", "b"]}})
-        rules = [rule for d in documents if d["metadata"]["name"] != "stepdown-upgrade" for rule in d.get("rules", ())]
+        rules = [rule for d in documents if d["metadata"]["name"] in ("stepdown", "stepdown-racks-default")
+                 for rule in d.get("rules", ())]
         self.assertCountEqual([resource for rule in rules for resource in rule["resources"]],
                               ["statefulsets", "namespaces", "events", "pods", "nodes"])
         self.assertIn('"STEPDOWN_SIDECAR_GATE_LEAVING_TAINTS", "value": "a,b"', json.dumps(documents))
@@ -179,10 +187,8 @@ class Chart(unittest.TestCase):
         self.assertEqual(find(documents, "PrometheusRule", "stepdown")["spec"], yaml.safe_load(ALERTS))
 
     def test_large_numbers_stay_integers(self):
-        documents = self.render({**LIKE_OVERLAYS, "config": {"log.retention.bytes": 107374182400}})
-        self.assertIn(
-            "log.retention.bytes: 107374182400\n", find(documents, "ConfigMap", "stepdown")["data"]["broker.yaml"]
-        )
+        pod = self.pod({"config": {"log.retention.bytes": 107374182400}})
+        self.assertIn("log.retention.bytes: 107374182400\n", pod["metadata"]["annotations"]["stepdown/broker.yaml"])
 
     def test_the_network_policy_allows_the_ports_of_an_existing_ensemble(self):
         documents = self.render({**LIKE_OVERLAYS, "zookeeper": {"connect": "a:2281,[::1]:2282/kafka"}})
@@ -206,10 +212,18 @@ class Chart(unittest.TestCase):
         values = {"replicas": 5, "roll": {"automatic": False}, "storage": {"size": "1Ti"}}
         self.assertEqual(self.pod(values), self.pod({}))
 
-    def test_a_stopped_cluster_and_a_manual_one_have_no_job(self):
-        for values, jobs in (({}, ["roll"]), ({"roll": {"automatic": False}}, []), ({"replicas": 0}, [])):
-            self.assertEqual([d["metadata"]["name"].split("-")[1] for d in self.render(EVERYTHING | values)
-                              if d["kind"] == "Job"], jobs)
+    def test_a_stopped_cluster_and_a_manual_one_have_no_roll(self):
+        for values, jobs in (({}, ["check", "roll", "shutdown"]),
+                             ({"roll": {"automatic": None}}, ["check", "roll", "shutdown"]),
+                             ({"roll": {"automatic": False}}, ["check", "shutdown"]), ({"replicas": 0}, [])):
+            self.assertCountEqual([d["metadata"]["name"].split("-")[1] for d in self.render(EVERYTHING | values)
+                                   if d["kind"] == "Job"], jobs)
+
+    def test_every_changed_job_has_another_name(self):
+        """`kubectl apply` cannot change one."""
+        before, after = ({d["metadata"]["name"] for d in self.render(EVERYTHING | {"image": image})
+                          if d["kind"] == "Job"} for image in "ab")
+        self.assertEqual(before & after, set())
 
     def test_placement_values_reach_the_brokers_and_zookeeper(self):
         spread = {"maxSkew": 2, "topologyKey": "rack", "whenUnsatisfiable": "DoNotSchedule"}
@@ -233,12 +247,12 @@ class Chart(unittest.TestCase):
                  "extraVolumeMounts": [{"name": "x", "mountPath": "/x"}]}
         readers = []
         for d in self.render(LIKE_OVERLAYS | extra):
-            if d["kind"] in ("StatefulSet", "Job"):
+            if d["kind"] in ("StatefulSet", "Job") and "shutdown" not in d["metadata"]["name"]:
                 pod = d["spec"]["template"]["spec"]
                 self.assertIn(extra["extraVolumes"][0], pod["volumes"])
                 readers += [x["name"] for x in pod["containers"] + pod.get("initContainers", [])
                             if extra["extraEnv"][0] in x["env"] and extra["extraVolumeMounts"][0] in x["volumeMounts"]]
-        self.assertCountEqual(readers, ["broker", "sidecar", "roll"])
+        self.assertCountEqual(readers, ["broker", "sidecar", "check", "roll"])
 
     def test_a_key_that_the_chart_also_sets_is_accepted_if_it_takes_effect(self):
         pod = self.pod({"config": {"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512",
@@ -271,19 +285,24 @@ class Chart(unittest.TestCase):
         for d in filter(None, yaml.safe_load_all(subprocess.check_output(["helm", "template", parent]))):
             self.assertEqual(d["metadata"]["labels"]["team"], "a")
             if d["kind"] == "ServiceAccount":
-                self.assertEqual(d["metadata"]["annotations"], {"role": "b"})
+                self.assertEqual(d["metadata"]["annotations"]["role"], "b")
             if pod := d.get("spec", {}).get("template"):
                 self.assertEqual(pod["metadata"]["labels"]["team"], "a")
                 self.assertNotIn("team", str(d["spec"].get("selector")))
                 cpus += [x["resources"]["limits"]["cpu"]
                          for x in pod["spec"]["containers"] + pod["spec"].get("initContainers", [])]
-        self.assertEqual(cpus, ["3"] * 7)
+        self.assertEqual(cpus, ["3"] * 9)
 
     def test_bad_values_are_explained(self):
         for values, message in (
             ({"image": ""}, "--set image="),
             ({"zookeeper": {}}, "set zookeeper.image"),
             ({"replica": 3}, "replica"),
+            ({"minNodes": 3}, "minNodes has been replaced by antiAffinity and zookeeper.antiAffinity"),
+            ({"podSecurityContext": None}, "podSecurityContext is missing"),
+            ({"sidecarResources": None}, "sidecarResources is missing"),
+            ({"roll": None}, "roll.resources is missing"),
+            ({"external": {"serviceType": "NodePort", "firstNodePort": None}}, "external.firstNodePort is missing"),
             ({"replicas": "three"}, "replicas"),
             ({"replicas": 2}, "default.replication.factor in config exceeds replicas (2)"),
             ({"config": {"listeners": "SSL://:1"}}, "use tls, sasl and external"),

@@ -47,7 +47,7 @@ class PodCase(unittest.TestCase):
     @classmethod
     def create(cls, topic, partitions, **options):
         args = [x for k, v in options.items() for x in ("--" + k.replace("_", "-"), v)] or ["--partitions", partitions, "--replication-factor", 3]
-        run(cls.node.build / "broker" / "cli" / "stepdown", "topics", "create", "--topic", topic, *args, "--bootstrap", cls.node.bootstrap)
+        run(cls.node.build / "sidecar" / "cli" / "stepdown", "topics", "create", "--topic", topic, *args, "--bootstrap", cls.node.bootstrap)
 
     def setUp(self):
         for p in self.node.pods:
@@ -129,10 +129,8 @@ class Native(PodCase):
 class Faults(PodCase):
     """tests/stop-cases.md, in a pod. Another broker holds the drain slot, so that the drain under way does not end by itself."""
 
-    settings = {"broker.yaml": {"zookeeper.session.timeout.ms": 6000}}
-
     def drain(self, *args):
-        tool = self.node.build / "broker" / "cli" / "stepdown"
+        tool = self.node.build / "sidecar" / "cli" / "stepdown"
         run(tool, "drain", "--socket", "", "--endpoints", ",".join(f"http://{p.address}:9644" for p in self.node.pods), *args)
 
     def deleted_while_it_waits(self):
@@ -218,7 +216,7 @@ class Faults(PodCase):
 class ShortGrace(PodCase):
     """A grace period that is over before everything could be moved (L2)."""
 
-    settings = {"broker.yaml": {"zookeeper.session.timeout.ms": 6000}, "sidecar.yaml": {"drain.reserve": "10s"}}
+    settings = {"sidecar.yaml": {"drain.reserve": "10s"}}
     grace = 22
 
     def test_a_broker_that_hangs_is_ended_by_the_grace_period(self):

@@ -100,7 +100,7 @@ class Real(unittest.TestCase):
 
     @classmethod
     def client(cls, *args, check=True):
-        return cls.plane.run(cls.plane.build / "broker" / "cli" / "stepdown", *args, check=check)
+        return cls.plane.run(cls.plane.build / "sidecar" / "cli" / "stepdown", *args, check=check)
 
     def setUp(self):
         self.plane.kubectl("uncordon", "node-1")

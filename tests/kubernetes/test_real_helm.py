@@ -120,7 +120,7 @@ class Releases(HelmCase):
                 f"sasl.username=billing\nsasl.password={password}\n"
             )
             return self.plane.run(
-                self.plane.build / "broker" / "cli" / "stepdown",
+                self.plane.build / "sidecar" / "cli" / "stepdown",
                 "topics",
                 "create",
                 "--topic",

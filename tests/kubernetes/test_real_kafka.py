@@ -84,7 +84,7 @@ class KafkaPods(unittest.TestCase):
 
     @classmethod
     def stepdown(cls, *args):
-        return [cls.plane.build / "broker/cli/stepdown", *args]
+        return [cls.plane.build / "sidecar/cli/stepdown", *args]
 
     @classmethod
     def query(cls, verb):

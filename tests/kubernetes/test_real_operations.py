@@ -166,7 +166,7 @@ class Secured(ReleaseCase):
         (self.dir / "client.properties").write_text(
             f"security.protocol=SASL_SSL\nssl.ca.location={self.dir}/tls.crt\nsasl.mechanism=SCRAM-SHA-256\n"
             f"sasl.username={user}\nsasl.password={password}\n")
-        r = self.plane.run(self.plane.build / "broker/cli/stepdown", "topics", "list", "--bootstrap",
+        r = self.plane.run(self.plane.build / "sidecar/cli/stepdown", "topics", "list", "--bootstrap",
                            f"{host(self.namespace, 0)}:9092", "--command-config", self.dir / "client.properties",
                            check=False)
         if r.returncode != 0:

@@ -2,6 +2,7 @@
 
 import collections
 import itertools
+import json
 import shutil
 import tempfile
 import unittest
@@ -10,10 +11,11 @@ from pathlib import Path
 import yaml
 
 import cluster as c
+import release
 from control_plane import ControlPlane, why_not
 from helm_case import ZONE
 from kafka_pods import Api, network_of
-from test_chart import template
+from test_chart import CHART, template
 
 TIER = "monthly"
 HOST = "kubernetes.io/hostname"
@@ -126,7 +128,7 @@ class Placement(unittest.TestCase):
         cls.addClassCleanup(plane.down)
         plane.up()
         cls.enterClassContext(network_of(plane))
-        cls.api = Api(plane)
+        cls.plane, cls.api = plane, Api(plane)
 
     def start(self, pod):
         """A pod runs wherever its volume allows, and shares a node only if it may and has no other."""
@@ -186,36 +188,46 @@ class Placement(unittest.TestCase):
                     self.api.call("DELETE", f"/api/v1/namespaces/{self.site.name}/pods?gracePeriodSeconds=0")
                     self.api.call("DELETE", f"/api/v1/nodes?labelSelector=site={self.site.name}")
 
-    def three_brokers(self, **values):
-        site = Site(self.api, pod_templates(**values), is_zonal=False)
+    def test_by_default_no_pod_shares_a_node_or_leaves_a_free_one_unused(self):
+        self.run_table("required")
+
+    def helm(self, site, subcommand, chart, *options, **values):
+        path = self.plane.dir / "values.json"
+        path.write_text(json.dumps({"image": "x", "zookeeper": {"image": "z"}} | values))
+        return self.plane.run("helm", subcommand, "stepdown", chart, "--kubeconfig", self.plane.dir / "admin.conf",
+                              "--namespace", site.name, "--values", path, *options, check=False)
+
+    def test_an_upgrade_that_could_strand_a_pod_names_the_value_to_set(self):
+        def rejection(*options, **values):
+            r = self.helm(site, "upgrade", CHART, "--dry-run=server", *options, **values)
+            return r.stderr if r.returncode else None
+
+        site = Site(self.api, pod_templates(antiAffinity="preferred"), is_zonal=False)
+        installed = self.helm(site, "install", release.build(release.LAST).parent / "manifests/helm/stepdown")
+        self.assertEqual(installed.returncode, 0, installed.stderr)
         for zone in "abc":
             site.add_node(zone)
-        self.assertEqual(len({site.start(f"stepdown-{i}", True) for i in range(3)}), 3)
-        return site
+        for pod in (*SERVERS, "stepdown-0", "stepdown-1", "stepdown-2"):
+            site.start(pod, may_run=True)
+        self.assertEqual((rejection(), rejection("--reuse-values")), (None, None))
 
-    def test_a_fourth_broker_joins_three_running_ones_only_if_its_own_rule_allows_it(self):
-        for before, after, may_run in (({"minNodes": 3}, {"minNodes": 3}, True),
-                                       ({"minNodes": 3}, {"antiAffinity": "preferred"}, True),
-                                       ({"minNodes": 3}, {"minNodes": 4}, False),
-                                       ({}, {"antiAffinity": "required"}, False),
-                                       ({}, {"minNodes": 4}, False)):
-            site = self.three_brokers(**before)
-            site.specs = pod_templates(**after, replicas=4)
-            self.assertEqual(bool(site.start("stepdown-3", may_run)), may_run, (before, after))
+        site.start("stepdown-3", may_run=True)
+        for options in ((), ("--reuse-values",)):
+            self.assertRegex(rejection(*options, replicas=4), "stepdown-3 share the node .* set antiAffinity=preferred")
+        self.assertEqual((rejection(replicas=4, antiAffinity="preferred"), rejection(replicas=3)), (None, None))
 
-    def test_a_lower_min_nodes_places_the_broker_of_a_node_that_is_away(self):
-        for after in ({"minNodes": 2}, {"minNodes": 1}, {"antiAffinity": "preferred"}):
-            site = self.three_brokers(minNodes=3)
-            site.change_node(site.delete("stepdown-0"), CORDONED)
-            self.assertIsNone(site.start("stepdown-0", may_run=False))
-            site.specs = pod_templates(**after)
-            self.assertTrue(site.start("stepdown-0", may_run=True), after)
+        site.change_node(site.delete(SERVERS[0]), CORDONED)
+        site.start(SERVERS[0], may_run=True)
+        self.assertIn("set zookeeper.antiAffinity=preferred", rejection())
+        self.assertIsNone(rejection(zookeeper={"image": "z", "antiAffinity": "preferred"}))
 
-    def test_required_never_shares_a_node_and_never_leaves_a_free_one_unused(self):
-        self.run_table("required", antiAffinity="required")
-
-    def test_min_nodes_for_every_broker_places_them_as_required_does(self):
-        self.run_table("required", minNodes=7)
+    def test_a_reused_min_nodes_is_rejected_until_it_is_null(self):
+        site = Site(self.api, {}, is_zonal=False)
+        self.helm(site, "install", release.build(release.LAST).parent / "manifests/helm/stepdown", minNodes=3)
+        reuse = (site, "upgrade", CHART, "--dry-run=server", "--reuse-values")
+        self.assertIn("replaced by antiAffinity", self.helm(*reuse).stderr)
+        accepted = self.helm(*reuse, "--set", "minNodes=null")
+        self.assertEqual(accepted.returncode, 0, accepted.stderr)
 
     def test_preferred_leaves_no_pod_pending_and_uses_the_free_nodes(self):
         self.run_table("preferred", antiAffinity="preferred")

@@ -14,7 +14,7 @@ from helm_case import HelmCase
 TIER = "monthly"
 NAMESPACE, IMAGE = "kafka", "localhost/stepdown:test"
 PROGRAMS = {"broker/stepdown-broker": "usr/sbin", "sidecar/stepdown-sidecar": "usr/sbin",
-            "broker/cli/stepdown": "usr/bin", "hooks/prestop": "usr/libexec/stepdown"}
+            "sidecar/cli/stepdown": "usr/bin", "hooks/prestop": "usr/libexec/stepdown"}
 
 
 @unittest.skipIf(why_not(images=False), why_not(images=False))

@@ -29,7 +29,7 @@ VALUES = {
                "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512",  # Debian's librdkafka is too old for SCRAM
                "listener.name.sasl_ssl.plain.sasl.jaas.config": f'PlainLoginModule required user_{USER}="{PASSWORD}";'},
 }
-QUOTA = {"limits.cpu": "28", "limits.memory": "3712Mi", "pods": "8"}  # the six servers and two Jobs
+QUOTA = {"limits.cpu": "32", "limits.memory": "3968Mi", "pods": "10"}  # the six servers and four Jobs
 
 
 @unittest.skipIf(why_not(), why_not())

@@ -1,6 +1,5 @@
-"""The secured release of docs/operating/kubernetes.md: its rendered manifests, its cold starts, and upgrades to it."""
+"""The secured release of docs/operating/kubernetes.md: its rendered manifests, its cold starts, and its upgrade."""
 
-import subprocess
 import unittest
 
 import cluster as c
@@ -35,7 +34,7 @@ class Rendered(SecuredCase):
         self.assertLess(writes_of_cold_start(), 1000)
         writes_of_cold_start(config={"zookeeper.set.acl": False})
         self.stepdown("topics", "create", "open", "--partitions", 1)
-        self.assertGreater(writes_of_cold_start(config={"zookeeper.session.timeout.ms": 6000}), 1000)
+        self.assertGreater(writes_of_cold_start(config={}), 1000)
         self.assert_doctor_is_content()
 
     def last_zxid(self):
@@ -89,41 +88,32 @@ class AbsentServer(SecuredCase):
             self.place_a_pending_server_by_the_manual()
 
 
-class FromChart07(SecuredCase):
+class FromLastRelease(SecuredCase):
     @classmethod
     def import_images(cls):
         super().import_images()
-        cls.import_programs(release.build(release.EIGHTH), "localhost/stepdown:eighth")
+        cls.last = release.build(release.LAST)
+        cls.import_programs(cls.last, "localhost/stepdown:last")
 
-    def upgrade_from_07(self, **values):
-        """Returns what Helm prints, and a broker's first topology spread constraint."""
-        previous = self.client.dir / "previous"
-        previous.mkdir()
-        archive = subprocess.check_output(["git", "-C", c.ROOT, "archive", release.EIGHTH, "manifests/helm/stepdown"])
-        subprocess.run(["tar", "-x", "-C", previous], input=archive, check=True)
-        del self.values["antiAffinity"]
-        self.save_values(image="localhost/stepdown:eighth", **values)
-        self.shell(WITH_HELM.replace("manifests/", "previous/manifests/"))
+    def roll_to(self, image, script):
+        before = self.uids()
+        self.shell(script)
+        self.assertFalse(before & self.uids())
+        self.assert_drained()
+        self.assertEqual({pod["spec"]["containers"][0]["image"] for pod in self.brokers().values()}, {image})
+        self.note(f"rolled to {image}")
+
+    def test_the_values_of_its_manual_upgrade_and_roll_back_under_load(self):
+        self.save_values(image="localhost/stepdown:last", antiAffinity="required",
+                         config={"zookeeper.session.timeout.ms": 6000})
+        self.shell(WITH_HELM.replace("manifests/", f"{self.last.parent}/manifests/"))
         self.wait_ready(self.namespace, 6)
         self.add_application()
-        self.assertCountEqual(self.shell(*commands("Upgrade with the chart")).stdout.split()[2::3],
-                              ["leader", "follower", "follower"])
-        before = self.uids()
         with self.writing():
             self.save_values(image=COMMON["image"])
-            output = self.shell(WITH_HELM).stdout
-            self.assertFalse(before & self.uids())
-            self.assert_drained()
-        self.assertEqual(len({pod["spec"]["nodeName"] for pod in self.brokers().values()}), 3)
-        return output, self.brokers()["stepdown-0"]["spec"]["topologySpreadConstraints"][0]
-
-    def test_min_nodes_still_keeps_the_brokers_apart(self):
-        _, rule = self.upgrade_from_07(minNodes=3)
-        self.assertEqual((rule["whenUnsatisfiable"], rule["minDomains"]), ("DoNotSchedule", 3))
-
-    def test_without_min_nodes_helm_says_how_to_keep_them_apart(self):
-        output, _ = self.upgrade_from_07()
-        self.assertRegex(output, "(?s)WARNING: a node drain .* set antiAffinity=required")
+            self.roll_to(COMMON["image"], WITH_HELM)
+            self.assert_same_as_template()
+            self.roll_to("localhost/stepdown:last", "helm -n streams rollback stepdown --timeout=15m")
 
 
 if __name__ == "__main__":

@@ -1,11 +1,9 @@
 """Upgrades of the broker's chart that roll by themselves (release_case.py)."""
 
-import subprocess
 import unittest
 
 import cluster as c
-import release
-from helm_case import COMMON, MANIFESTS
+from helm_case import MANIFESTS
 from release_case import BROKERS, OWN_ZOOKEEPER, ROLL, ReleaseCase, is_ready
 from tiers import tier
 
@@ -46,8 +44,10 @@ class UpgradeAndDeletion(UpgradeCase):
 
     def test_an_upgrade_and_the_deletion_of_all_pods_take_turns(self):
         self.install()
+        self.assert_same_as_template()
         loads = self.start_loads()
         self.roll_by(config={"num.partitions": 2})
+        self.assert_same_as_template()
         self.delete_all_pods()
         self.assert_no_loss(loads)
 
@@ -56,12 +56,10 @@ class Life(UpgradeCase):
     def test_a_release_loses_nothing_from_installation_to_reinstallation(self):
         self.import_zookeeper()
         self.install(**OWN_ZOOKEEPER)
-        self.assertIn("zookeeper.session.timeout.ms: 6000", self.configuration("stepdown-0"))
         loads = self.start_loads()
 
         self.roll_by(image="localhost/stepdown:next")
         self.roll_by(config={"num.partitions": 2})
-        self.assertIn("zookeeper.session.timeout.ms: 6000", self.configuration("stepdown-0"))
         self.reject_typo()
         before = self.uids()
         self.upgrade(networkPolicy={"extraEgress": [{"ports": [{"port": 7443}]}]})
@@ -171,7 +169,10 @@ class Interruptions(UpgradeCase):
         self.install(replicas=1, config={"default.replication.factor": 1, "min.insync.replicas": 1},
                      affinity={"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}})
         self.upgrade(podLabels={"team": "streams"})
-        self.upgrade(roll={"automatic": False}, extraVolumes=[{"name": "later", "configMap": {"name": "later"}}])
+        self.assertIn("log.retention.hour", self.upgrade(check=False, roll={"automatic": False}, config=TYPO).stderr)
+        self.upgrade(roll={"automatic": False}, extraVolumes=[{"name": "later", "configMap": {"name": "later"}}],
+                     extraVolumeMounts=[{"name": "later", "mountPath": "/later"}],
+                     sidecarConfig={"admin.token.file": "/later/token"})
 
     def test_an_upgrade_repairs_a_release_that_never_started(self):
         self.run_helm("install", "stepdown", self.chart, "-f",
@@ -183,23 +184,26 @@ class Interruptions(UpgradeCase):
 
 
 class Rendered(UpgradeCase):
-    """`helm template`, and releases of the previous chart."""
+    """`helm template` and `kubectl apply`."""
 
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        archive = subprocess.check_output(["git", "-C", c.ROOT, "archive", release.FIFTH, "manifests/helm/stepdown"])
-        subprocess.run(["tar", "-x", "-C", cls.dir], input=archive, check=True)
-        cls.previous = cls.dir / "manifests/helm/stepdown"
-        cls.import_programs(release.build(release.FIFTH), "localhost/stepdown:previous")
-
-    def apply(self, chart=None, outcome="complete", **values):
+    def apply(self, outcome="complete", **values):
         """Returns the log of the roll, once it has ended."""
         self.values |= values | {"evictionGate": {"enabled": False}}
-        job = self.apply_rendered(self.values, chart)
+        job = self.apply_rendered(self.values)
         return self.wait_job(job, outcome) if job else ""
 
-    def test_rendered_manifests_of_a_new_release_roll(self):
+    def test_the_hook_of_an_uninstallation_stops_no_broker(self):
+        path = self.client.dir / "rendered.yaml"
+        path.write_text(self.run_helm("template", "stepdown", self.chart, "-f", self.values_file(self.values)).stdout)
+        applied = self.kubectl("apply", "--server-side", "--field-manager=helm-pipeline", "-f", path, "-o", "name")
+        job = next(name for name in applied.stdout.split() if "stepdown-shutdown-" in name)
+        self.wait_job(job)
+        self.wait_brokers(3)
+        self.kubectl("delete", job)
+        self.kubectl("apply", "--server-side", "--field-manager=helm-pipeline", "-f", path)
+        self.assertIn("the brokers keep running", self.wait_job(job))
+
+    def test_rendered_manifests_roll(self):
         self.apply()
         self.wait_brokers(3)
         loads = self.start_loads()
@@ -219,34 +223,6 @@ class Rendered(UpgradeCase):
         self.apply(config={})
         self.wait_brokers(3)
         self.assertEqual(len(before & self.uids()), 2)
-
-    def test_an_earlier_rendered_release_rolls_only_on_request(self):
-        self.apply(self.previous, image="localhost/stepdown:previous")
-        self.wait_brokers(3)
-        loads, before = self.start_loads(), self.uids()
-        self.assertIn("set roll.automatic=true", self.apply(image="localhost/stepdown:next"))
-        self.assertEqual(self.uids(), before)
-        self.apply(roll={"automatic": True})
-        self.assertFalse(before & self.uids())
-        self.assertNotIn("session.timeout", self.in_broker(self.namespace, "cat", "/etc/stepdown/broker.yaml"))
-        self.assert_no_loss(loads)
-
-    def test_reused_values_keep_an_earlier_release_as_it_is(self):
-        self.install(self.previous, image="localhost/stepdown:previous")
-        loads, before = self.start_loads(), self.uids()
-        settings = self.plane.get("configmap", "stepdown", "-n", self.namespace)["data"]
-        reuse = ("upgrade", "stepdown", self.chart, "--reuse-values")
-        self.run_helm(*reuse, "--set", r"config.num\.partitions=2")
-        self.assertEqual(self.uids(), before)
-        self.assertEqual(self.plane.get("configmap", "stepdown", "-n", self.namespace)["data"], settings)
-
-        self.roll(self.namespace)
-        self.assert_up_to_date()
-        before = self.uids()
-        self.run_helm(*reuse, "--set", "image=localhost/stepdown:next,roll.automatic=true")
-        self.assertFalse(before & self.uids())
-        self.assertNotIn("session.timeout", self.in_broker(self.namespace, "cat", "/etc/stepdown/broker.yaml"))
-        self.assert_no_loss(loads)
 
     def test_a_manual_roll_replaces_the_broken_pod_that_deleted_ones_wait_for(self):
         self.apply(roll={"automatic": False})
@@ -274,60 +250,6 @@ class Rendered(UpgradeCase):
         self.signal("stepdown-1", "SIGKILL")
         c.wait_for("the container is back with its own settings", lambda: is_ready(pod := self.brokers()["stepdown-1"])
                    and pod["status"]["containerStatuses"][0]["restartCount"] == 1, 120, 1)
-
-
-class FromChart05(UpgradeCase):
-    def test_unchanged_values_upgrade_a_release_with_secrets(self):
-        archive = subprocess.check_output(["git", "-C", c.ROOT, "archive", release.SIXTH, "manifests/helm/stepdown"])
-        subprocess.run(["tar", "-x", "-C", self.client.dir], input=archive, check=True)
-        self.import_programs(release.build(release.SIXTH), "localhost/stepdown:sixth")
-        self.put_secret("users", {"broker": "one"})
-        self.put_secret("shared", {"token": "two", "digest": "kafka:three"})
-        self.install(self.client.dir / "manifests/helm/stepdown", image="localhost/stepdown:sixth",
-                     sasl={"secretName": "users"}, admin={"secretName": "shared"}, config={"zookeeper.set.acl": True},
-                     zookeeper=self.values["zookeeper"] | {"secretName": "shared"})
-        self.stepdown("topics", "create", "orders", "--partitions", 3, "--replication-factor", 3)
-        before = self.uids()
-        self.run_helm("upgrade", "stepdown", self.chart, "--reuse-values", "--timeout=15m")
-        self.assertFalse(before & self.uids())
-        self.assert_drained()
-        self.roll_by(image="localhost/stepdown:next")
-
-
-class FromChart06(UpgradeCase):
-    nodes = 3
-
-    @classmethod
-    def import_images(cls):
-        super().import_images()
-        cls.import_zookeeper()
-        cls.import_programs(release.build(release.SEVENTH), "localhost/stepdown:seventh")
-
-    def test_unchanged_values_keep_a_secured_release_as_it_is(self):
-        def settings():
-            return self.in_broker(self.namespace, "cat", "/etc/stepdown/broker.yaml")
-
-        files = self.client.dir
-        archive = subprocess.check_output(["git", "-C", c.ROOT, "archive", release.SEVENTH, "manifests/helm/stepdown"])
-        subprocess.run(["tar", "-x", "-C", files], input=archive, check=True)
-        subprocess.run([self.plane.build / "broker/cli/stepdown", "credentials", "--dir", files / "credentials",
-                        "--namespace", self.namespace], check=True)
-        self.put_secret("shared", {path.name: path.read_text() for path in (files / "credentials/cluster").iterdir()})
-        self.put_secret("users", {"broker": "one", "admin": "two"})
-        shared = {"secretName": "shared"}
-        self.install(files / "manifests/helm/stepdown", image="localhost/stepdown:seventh", tls=shared, admin=shared,
-                     sasl={"secretName": "users"}, zookeeper=OWN_ZOOKEEPER["zookeeper"] | shared,
-                     config={"zookeeper.set.acl": True, "authorizer.class.name": "AclAuthorizer",
-                             "super.users": "User:broker;User:admin"})
-        self.stepdown("topics", "create", "orders", "--partitions", 3, "--replication-factor", 3)
-        self.in_broker(self.namespace, "bash", "-c", 'printf "%s\\n" {1..100} | stepdown produce orders')
-        before, previous = self.uids(), settings()
-        self.run_helm("upgrade", "stepdown", self.chart, "--reuse-values", "--set", f"image={COMMON['image']}",
-                      "--timeout=15m")
-        self.assertFalse(before & self.uids())
-        self.assert_drained()
-        self.assertEqual(settings(), previous)
-        self.assertEqual(len(self.stepdown("consume", "orders").split()), 100)
 
 
 class Secrets(UpgradeCase):

@@ -32,8 +32,9 @@ class Token(ClusterCase):
             self.assertEqual(self.cluster.client("drain", "--wait", *config).returncode, 1)
             (self.cluster.dir / "sidecars").write_text(meanwhile)
             with log.open("w") as output:
-                hook = subprocess.Popen([self.cluster.build / "broker/cli/stepdown", "drain", "--wait", "--before-stop",
-                                         "--result-file", self.dir / "stop.json", *config, *options], stderr=output)
+                hook = subprocess.Popen([self.cluster.build / "sidecar/cli/stepdown", "drain", "--wait",
+                                         "--before-stop", "--result-file", self.dir / "stop.json", *config, *options],
+                                        stderr=output)
             self.addCleanup(hook.kill)
             c.wait_for("the hook says why it waits", lambda: "returned 401" in log.read_text(), 60)
             (self.cluster.dir / "sidecars").write_text(token)

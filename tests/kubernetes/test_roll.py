@@ -86,7 +86,7 @@ class Roll(ClusterCase):
         token.write_text(self.plane.kubectl("-n", NAMESPACE, "create", "token", "roll").stdout)
         hosts.write_text("".join(f"{b.id} broker-{b.id - 1}\n" for b in self.cluster.brokers))
         args = [
-            self.cluster.build / "broker" / "cli" / "stepdown", "roll", "--state", self.dir / "roll.json", "--hosts", hosts,
+            self.cluster.build / "sidecar" / "cli" / "stepdown", "roll", "--state", self.dir / "roll.json", "--hosts", hosts,
             "--endpoints", self.cluster.endpoints(), "--statefulset", "broker", "--namespace", NAMESPACE,
             "--kube-server", SERVER, "--kube-token-file", token, "--kube-ca-file", self.plane.dir / "certs/apiserver.crt", *more,
         ]  # fmt: skip

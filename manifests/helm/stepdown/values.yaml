@@ -6,14 +6,9 @@ imagePullSecrets: []  # [{name: registry}]
 
 replicas: 3
 
-# Whether two brokers, or two ZooKeeper servers, may share a node. With `required`, each needs a node of its own, and stays
-# Pending while there is none, as during a drain. With `preferred`, it joins another one, and stays there. Set `required`
-# in production. Unset: `preferred`, unless minNodes says otherwise.
-antiAffinity: null
-
-# The earlier form of antiAffinity: `required` for the brokers if this is at least `replicas` and 2, and for ZooKeeper if
-# it is at least 3. Your own topologySpreadConstraints turn it off.
-minNodes: null
+# Whether two brokers may share a node. With `required`, each needs a node of its own, and stays Pending while there is
+# none, as during a drain. With `preferred`, it joins another one and stays there, so the loss of that node stops both.
+antiAffinity: required
 
 security:
   # The Secret that `stepdown credentials --namespace` writes. It enables TLS, SCRAM, ACLs, the admin token and closed
@@ -25,8 +20,8 @@ serviceAccount:
   annotations: {}  # of the brokers' account and of the Jobs'
 
 roll:
-  # Replace the outdated pods after each upgrade and rollback. Unset: true, except in a release from chart 0.4 or earlier.
-  automatic: null
+  # Replace the outdated pods after each upgrade and rollback.
+  automatic: true
   args: []  # further options of `stepdown roll`, such as [--pause, 1min]
   # Test each new pod with a dry run before the old one stops. For this, the Job gets permission to create pods.
   checkAdmission: true
@@ -79,7 +74,6 @@ podSecurityContext:
   seccompProfile: {type: RuntimeDefault}
 
 # Keys of stepdown-broker.yaml(5). They are visible in the pods' annotations, so do not put passwords here.
-# `helm install` also sets zookeeper.session.timeout.ms to 6000; with `helm template`, add that yourself.
 config:
   default.replication.factor: 3
   min.insync.replicas: 2
@@ -104,6 +98,7 @@ zookeeper:
   storage:
     size: 10Gi
     className: ""
+  antiAffinity: null  # whether two servers may share a node; unset: as for the brokers
   nodeSelector: {}
   tolerations: []
   affinity: {}

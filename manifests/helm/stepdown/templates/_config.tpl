@@ -1,20 +1,8 @@
-{{/* Six seconds for a release that Helm has installed with them. `helm template` may be an upgrade. */}}
-{{- define "stepdown.sessionTimeout" -}}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace "stepdown" }}
-{{- if $installed }}
-{{- dig "metadata" "annotations" "stepdown/session-timeout-ms" "" $installed }}
-{{- else if and .Release.IsInstall (include "stepdown.seesCluster" .) }}6000
-{{- end }}
-{{- end }}
-
 {{/* The files in /etc/stepdown, as YAML by name. */}}
 {{- define "stepdown.files" -}}
 {{- $broker := dict "listeners" "PLAINTEXT://:9092" "admin.listener" ":9644" "log.dirs" "/var/lib/stepdown-broker/data"
   "zookeeper.connect" (include "stepdown.zookeeperConnect" .) }}
 {{- $sidecar := dict "admin.endpoints" "http://127.0.0.1:9644,http://stepdown-brokers:9644" "http.listener" ":9645" }}
-{{- with include "stepdown.sessionTimeout" . }}
-{{- $_ := set $broker "zookeeper.session.timeout.ms" (int .) }}
-{{- end }}
 {{- if (.Values.admin).secretName }}
 {{- $_ := set $broker "admin.token.file" "/etc/stepdown-admin/token" }}
 {{- $_ := set $sidecar "admin.token.file" "/etc/stepdown-admin/token" }}
@@ -83,13 +71,6 @@ stepdown/{{ $name }}: {{ toJson $text }}
 {{- range .Values.extraVolumes }}
 - {{ toJson . }}
 {{- end }}
-{{- end }}
-
-{{/* A digest of the values that can name another object which a Job's pod needs. */}}
-{{- define "stepdown.references" -}}
-{{- $values := .Values }}
-{{- list $values.tls.secretName $values.sasl.secretName ($values.admin).secretName $values.zookeeper.secretName $values.extraVolumes
-  $values.extraEnv $values.imagePullSecrets $values.priorityClassName $values.external.tlsSecretName | compact | toJson | sha256sum | trunc 16 }}
 {{- end }}
 
 {{- define "stepdown.sidecarMounts" -}}
@@ -175,7 +156,7 @@ stepdown/{{ $name }}: {{ toJson $text }}
 {{- end }}
 {{- end }}
 
-{{/* The keys that a variable of the chart overrides. They are only reported, because chart 0.5.0 accepts them. */}}
+{{/* The keys that a variable of the chart overrides. */}}
 {{- define "stepdown.overriddenKeys" -}}
 {{- $keys := list }}
 {{- $spec := (include "stepdown.pod" . | fromYaml).spec }}

@@ -11,26 +11,15 @@ app.kubernetes.io/component: broker
 {{- define "stepdown.externalAddress" -}}
 {{- with .Values.external }}
 {{- if eq .serviceType "NodePort" }}
-{{- ternary "$(HOST_IP)" (print "$(POD_NAME)." .domain) (empty .domain) }}:{{ include "stepdown.firstNodePort" $ }}
+{{- ternary "$(HOST_IP)" (print "$(POD_NAME)." .domain) (empty .domain) }}:{{ int .firstNodePort }}
 {{- else if .domain }}$(POD_NAME).{{ .domain }}:9094
 {{- end }}
 {{- end }}
 {{- end }}
 
-{{/* `helm upgrade --reuse-values` from chart 0.4 leaves newer values unset. */}}
-{{- define "stepdown.firstNodePort" -}}
-{{ .Values.external.firstNodePort | default 30094 | int }}
-{{- end }}
-
-{{/* Whether upgrades have a roll Job: "true" or empty. Without a cluster to look at, the Job applies the same rule. */}}
+{{/* Whether upgrades have a roll Job: "true" or empty. */}}
 {{- define "stepdown.rolls" -}}
-{{- $automatic := (.Values.roll).automatic }}
-{{- if not (kindIs "bool" $automatic) }}
-{{- $service := lookup "v1" "Service" .Release.Namespace "stepdown-brokers" }}
-{{- $account := lookup "v1" "ServiceAccount" .Release.Namespace "stepdown-upgrade" }}
-{{- $automatic = or (not $service) (and $account (ge $service.metadata.creationTimestamp $account.metadata.creationTimestamp)) }}
-{{- end }}
-{{- if $automatic }}true{{ end }}
+{{- if ne (toString (.Values.roll).automatic) "false" }}true{{ end }}
 {{- end }}
 
 {{- define "stepdown.zookeeperConnect" -}}
@@ -49,23 +38,11 @@ app.kubernetes.io/component: broker
 {{- $_ := set $context $key $value }}
 {{- end }}
 {{- end }}
-{{- /* `helm upgrade --reuse-values` from a chart without this value leaves it unset. */}}
-{{- $previous := dict "runAsNonRoot" true "runAsUser" 10001 "runAsGroup" 10001 "fsGroup" 10001
-  "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
-{{- $context | default $previous | toJson }}
+{{- toJson $context }}
 {{- end }}
 
 {{- define "stepdown.containerSecurity" -}}
 {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-{{- end }}
-
-{{/* `helm upgrade --reuse-values` from chart 0.5.0 leaves these two unset. */}}
-{{- define "stepdown.sidecarResources" -}}
-{{ .Values.sidecarResources | default (fromYaml "{requests: {cpu: 10m, memory: 16Mi}, limits: {memory: 64Mi}}") | toJson }}
-{{- end }}
-
-{{- define "stepdown.jobResources" -}}
-{{ (.Values.roll).resources | default (fromYaml "{requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 256Mi}}") | toJson }}
 {{- end }}
 
 {{/* The next two continue an object's metadata. */}}
@@ -99,11 +76,6 @@ app.kubernetes.io/component: broker
 {{- quote $text }}
 {{- end }}
 
-{{/* "true" unless this is `helm template`: even an empty list is an object. */}}
-{{- define "stepdown.seesCluster" -}}
-{{ if lookup "v1" "ServiceAccount" .Release.Namespace "" }}true{{ end }}
-{{- end }}
-
 {{/* The end of the Jobs' names. `kubectl apply` cannot change a Job, so other values or templates need another name. */}}
 {{- define "stepdown.jobSuffix" -}}
 {{ list .Values .Chart.Version (include "stepdown.pod" .) (.Files.Glob "scripts/*").AsConfig | toJson | sha256sum | trunc 8 }}
@@ -124,28 +96,23 @@ affinity: {nodeAffinity: {{ toJson . }}}
 {{- end }}
 {{- end }}
 
-{{/* Whether minNodes gives each pod a node of its own. This and the next take a StatefulSet's `replicas`, its `values`, its
-pods' `labels` as YAML, and the `root`. Only minNodes depends on the number of pods, because that is its released meaning. */}}
-{{- define "stepdown.usesMinNodes" -}}
-{{- $hasOtherRule := or .root.Values.antiAffinity (kindIs "slice" .values.topologySpreadConstraints) }}
-{{- if and (not $hasOtherRule) (ge (int .root.Values.minNodes) (max 2 .replicas | int)) }}true{{ end }}
+{{/* This and the next take a StatefulSet's `values` and the `root`. */}}
+{{- define "stepdown.antiAffinity" -}}
+{{ .values.antiAffinity | default .root.Values.antiAffinity | default "required" }}
 {{- end }}
 
-{{/* A hard limit on the skew would also reject a pod whose volume has already decided its place. With fewer other pods than
-minDomains, it rejects only the nodes that have one. minNodes needs that form: a running pod's anti-affinity also repels new
-pods, so neither a lower minNodes nor more replicas would take effect. */}}
+{{/* Also takes the pods' `labels` as YAML. The spread over zones is a preference, because a hard limit would reject a pod
+whose volume has already decided its place. */}}
 {{- define "stepdown.placement" -}}
 {{- $selector := dict "matchLabels" (fromYaml .labels) }}
 {{- $spread := list (dict "maxSkew" 1 "topologyKey" "topology.kubernetes.io/zone" "whenUnsatisfiable" "ScheduleAnyway") }}
 {{- if kindIs "slice" .values.topologySpreadConstraints }}
 {{- $spread = deepCopy .values.topologySpreadConstraints }}
-{{- else if include "stepdown.usesMinNodes" . }}
-{{- $spread = prepend $spread (dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "DoNotSchedule" "nodeTaintsPolicy" "Honor" "minDomains" (int .root.Values.minNodes)) }}
 {{- end }}
 {{- range $spread }}
 {{- $_ := set . "labelSelector" (.labelSelector | default $selector) }}
 {{- end }}
-{{- $mode := .root.Values.antiAffinity | default "preferred" }}
+{{- $mode := include "stepdown.antiAffinity" . }}
 {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
 {{- $term = ternary $term (dict "weight" 100 "podAffinityTerm" $term) (eq $mode "required") }}
 {{- $field := print $mode "DuringSchedulingIgnoredDuringExecution" }}

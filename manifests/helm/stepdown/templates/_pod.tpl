@@ -28,7 +28,7 @@ spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
   securityContext: {{- include "stepdown.podSecurity" . | nindent 4 }}
-  {{- include "stepdown.placement" (dict "replicas" .Values.replicas "values" .Values "labels" $labels "root" .) | nindent 2 }}
+  {{- include "stepdown.placement" (dict "values" .Values "labels" $labels "root" .) | nindent 2 }}
   initContainers:
     {{- if .Values.racks.nodeLabel }}
     {{- /* The downward API does not expose a node's labels. */}}
@@ -40,7 +40,7 @@ spec:
         - {name: LABEL, value: {{ quote .Values.racks.nodeLabel }}}
       terminationMessagePolicy: FallbackToLogsOnError
       securityContext: {{ include "stepdown.containerSecurity" . }}
-      resources: {{ include "stepdown.sidecarResources" . }}
+      resources: {{ toJson .Values.sidecarResources }}
       volumeMounts:
         - {name: api-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
         - {name: control, mountPath: /run/stepdown-sidecar}
@@ -80,7 +80,7 @@ spec:
         {{- end }}
       terminationMessagePolicy: FallbackToLogsOnError
       securityContext: {{ include "stepdown.containerSecurity" $ }}
-      resources: {{ include "stepdown.sidecarResources" $ }}
+      resources: {{ toJson $.Values.sidecarResources }}
       volumeMounts:
         {{- include "stepdown.brokerMounts" $ | nindent 8 }}
         - {name: api-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
@@ -130,7 +130,7 @@ spec:
         - {name: gate, containerPort: 9443}
         {{- end }}
       securityContext: {{ include "stepdown.containerSecurity" . }}
-      resources: {{ include "stepdown.sidecarResources" . }}
+      resources: {{ toJson .Values.sidecarResources }}
       volumeMounts:
         {{- include "stepdown.sidecarMounts" . | nindent 8 }}
         - {name: control, mountPath: /run/stepdown-sidecar}

@@ -7,6 +7,17 @@
 {{- fail "no ZooKeeper: set zookeeper.image to run an ensemble in this release, or zookeeper.connect to use an existing one" }}
 {{- end }}
 
+{{- if not (kindIs "invalid" .Values.minNodes) }}
+{{- fail "minNodes has been replaced by antiAffinity and zookeeper.antiAffinity: remove it, or set it to null if you reuse values; see \"Where pods run\" in docs/operating/kubernetes.md" }}
+{{- end }}
+{{- /* --reuse-values replaces the chart's defaults with those of the installed release. */}}
+{{- range $name, $value := dict "podSecurityContext" (include "stepdown.podSecurity" . | fromJson) "sidecarResources" .Values.sidecarResources
+  "roll.resources" (.Values.roll).resources "external.firstNodePort" .Values.external.firstNodePort }}
+{{- if not $value }}
+{{- fail (printf "%s is missing: do not set it to null, and pass your values file instead of --reuse-values" $name) }}
+{{- end }}
+{{- end }}
+
 {{- if and .Values.external.tlsSecretName (not (and .Values.tls.secretName (include "stepdown.externalAddress" .))) }}
 {{- fail "external.tlsSecretName needs an external listener with TLS: set external.domain, and security.secretName or tls.secretName" }}
 {{- end }}
@@ -43,7 +54,8 @@
 {{- $protocol := include "stepdown.protocol" . }}
 {{- $shared := dict "users" (list "broker" .Values.sasl.secretName "the broker password")
   "admin-token" (list "token" (.Values.admin).secretName "the admin token") }}
-{{- range $pod := (lookup "v1" "Pod" .Release.Namespace "").items }}
+{{- $pods := (lookup "v1" "Pod" .Release.Namespace "").items }}
+{{- range $pod := $pods }}
 {{- if regexMatch "^stepdown-[0-9]+$" $pod.metadata.name }}
 {{- $isOrphan := not (or $live $pod.metadata.deletionTimestamp) }}
 {{- if and $isOrphan $replicas (ge (trimPrefix "stepdown-" $pod.metadata.name | atoi) $replicas) }}
@@ -77,6 +89,25 @@
 {{- end }}
 {{- end }}
 {{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* Of two pods on one node, the first to be replaced may find no other, or have a volume that cannot move. */}}
+{{- $sets := list (dict "name" "stepdown" "key" "antiAffinity" "replicas" $replicas "values" .Values "root" .) }}
+{{- if not .Values.zookeeper.connect }}
+{{- $sets = append $sets (dict "name" "stepdown-zookeeper" "key" "zookeeper.antiAffinity" "replicas" 3 "values" .Values.zookeeper "root" .) }}
+{{- end }}
+{{- range $set := $sets }}
+{{- $tenants := dict }}
+{{- range $pods }}
+{{- $ordinal := trimPrefix (print $set.name "-") .metadata.name }}
+{{- $stays := and (regexMatch (printf "^%s-[0-9]+$" $set.name) .metadata.name) (lt (atoi $ordinal) $set.replicas) }}
+{{- if and $stays .spec.nodeName (eq (include "stepdown.antiAffinity" $set) "required") }}
+{{- if hasKey $tenants .spec.nodeName }}
+{{- fail (printf "%s and %s share the node %s, so one of them could stay Pending after this upgrade: set %s=preferred, or first move one to a node of its own; see \"Where pods run\" in docs/operating/kubernetes.md" (get $tenants .spec.nodeName) .metadata.name .spec.nodeName $set.key) }}
+{{- end }}
+{{- $_ := set $tenants .spec.nodeName .metadata.name }}
 {{- end }}
 {{- end }}
 {{- end }}

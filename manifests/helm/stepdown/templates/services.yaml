@@ -26,7 +26,7 @@ spec:
     - {name: kafka, port: 9092, targetPort: kafka}
 {{- if include "stepdown.externalAddress" . }}
 {{- $external := .Values.external }}
-{{- $firstPort := include "stepdown.firstNodePort" . | int }}
+{{- $firstPort := int $external.firstNodePort }}
 {{- $services := list }}
 {{- range until (int .Values.replicas) }}
 {{- $services = append $services (dict "name" (print "stepdown-" .) "isPod" true "nodePort" (add $firstPort .)) }}

@@ -8,10 +8,8 @@ metadata:
   {{- include "stepdown.commonLabels" $ }}
   annotations:
     stepdown/protocol: {{ include "stepdown.protocol" . }}
-    stepdown/references: {{ include "stepdown.references" . | quote }}
     stepdown/roll-job: stepdown-roll-{{ include "stepdown.jobSuffix" . }}
-    stepdown/roll-automatic: {{ (.Values.roll).automatic | default false | quote }}
-    stepdown/roll-resources: {{ include "stepdown.jobResources" . | quote }}
+    stepdown/roll-resources: {{ toJson (.Values.roll).resources | quote }}
     {{- with include "stepdown.overriddenKeys" . }}
     stepdown/overridden-keys: {{ quote . }}
     {{- end }}

@@ -1,5 +1,4 @@
 {{- include "stepdown.imply" . -}}
-{{- /* The account exists even without a roll, because its age tells whether the release began with it. */}}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -8,9 +7,7 @@ metadata:
   {{- include "stepdown.commonLabels" $ }}
   {{- include "stepdown.accountAnnotations" . }}
 automountServiceAccountToken: false
-{{- /* This check precedes the upgrade, so it could not mount a Secret or a ConfigMap that the same upgrade creates. */}}
-{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace "stepdown" | dig "metadata" "annotations" "stepdown/references" "" }}
-{{- $jobs := ternary (list "check") list (eq $installed (include "stepdown.references" .)) }}
+{{- $jobs := list "check" }}
 {{- if include "stepdown.rolls" . }}
 {{- $jobs = append $jobs "roll" }}
 ---
@@ -27,7 +24,6 @@ rules:
   - {apiGroups: [""], resources: [pods], verbs: [create]}  # a dry run needs the same permission
   {{- end }}
   - {apiGroups: [""], resources: [events], verbs: [list]}
-  - {apiGroups: [""], resources: [services, serviceaccounts], resourceNames: [stepdown-brokers, stepdown-upgrade], verbs: [get]}
   - {apiGroups: [batch], resources: [jobs], verbs: [get, list, patch, deletecollection]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -70,6 +66,9 @@ spec:
       ports: [{port: 9644}]
 {{- end }}
 
+{{- /* Argo CD has no hook for upgrades alone, and begins no other sync while one is pending. */}}
+{{- $before := dict "helm.sh/hook" "pre-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded"
+  "argocd.argoproj.io/hook" "Skip" }}
 {{- /* Stopping the cluster is the way out of several faults, so it must depend on no Job. */}}
 {{- range $job := ternary $jobs list (gt (int .Values.replicas) 0) }}
 {{- $rolls := eq $job "roll" }}
@@ -77,6 +76,43 @@ spec:
 {{- /* Under the brokers' name, their anti-affinity would keep the pod off their nodes. */}}
 {{- $labels := dict "app.kubernetes.io/name" "stepdown-upgrade" "app.kubernetes.io/component" $job }}
 {{- $gateSecret := and $rolls $.Values.evictionGate.enabled $.Values.evictionGate.secretName }}
+{{- $env := include "stepdown.brokerEnv" $ | fromYamlArray }}
+{{- with $.Values.sasl.secretName }}
+{{- $password := dict "name" "BROKER_PASSWORD" "valueFrom" (dict "secretKeyRef" (dict "name" . "key" "broker")) }}
+{{- $env = prepend $env $password }}
+{{- end }}
+{{- $volumes := include "stepdown.configVolumes" $ | fromYamlArray }}
+{{- $mounts := include "stepdown.brokerMounts" $ | fromYamlArray }}
+{{- /* The check precedes the upgrade, which may be what creates a Secret or a ConfigMap. So its pod starts without them,
+and gets the variables and paths that would then be empty as its arguments. */}}
+{{- $inputs := list }}
+{{- if not $rolls }}
+{{- range $variable := $env }}
+{{- with (.valueFrom).secretKeyRef | default (.valueFrom).configMapKeyRef }}
+{{- if not .optional }}{{ $inputs = append $inputs $variable.name }}{{ end }}
+{{- $_ := set . "optional" true }}
+{{- end }}
+{{- end }}
+{{- range $volume := $volumes }}
+{{- range (.projected).sources | default (list .) }}
+{{- with $source := .secret | default .configMap }}
+{{- range $mounts }}
+{{- if and (eq .name $volume.name) (not $source.optional) }}{{ $inputs = append $inputs .mountPath }}{{ end }}
+{{- end }}
+{{- $_ := set . "optional" true }}
+{{- end }}
+{{- end }}
+{{- end }}
+---
+{{- /* An upgrade of a parent chart, or of a failed installation, may be what creates the other accounts. */}}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: stepdown-check
+  namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
+  annotations: {{ merge (dict) $before (($.Values.serviceAccount).annotations | default dict) | toJson }}
+{{- end }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -85,22 +121,22 @@ metadata:
   namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "stepdown.labels" (list $ $labels (dict "stepdown/job" $name)) }}
   annotations:
-    helm.sh/hook: {{ ternary "post-upgrade,post-rollback" "pre-upgrade" $rolls }}
-    helm.sh/hook-delete-policy: before-hook-creation{{ if not $rolls }},hook-succeeded{{ end }}
     helm.sh/hook-output-log-policy: hook-failed
     {{- if $rolls }}
+    helm.sh/hook: post-upgrade,post-rollback
+    helm.sh/hook-delete-policy: before-hook-creation
     {{- /* PostSync would wait for healthy pods, and so never replace a broken one. */}}
     argocd.argoproj.io/hook: Sync
     argocd.argoproj.io/hook-delete-policy: BeforeHookCreation
+    {{- else }}
+    helm.sh/hook-weight: "1"
+    {{- toYaml $before | nindent 4 }}
     {{- end }}
 spec:
   {{- if $rolls }}
   backoffLimit: 4
   activeDeadlineSeconds: {{ ($.Values.roll).deadlineSeconds | default (mul 3600 $.Values.replicas) | int }}
-  {{- /* Otherwise the Job sets this itself, by its result. */}}
-  {{- if include "stepdown.seesCluster" $ }}
-  ttlSecondsAfterFinished: 604800
-  {{- end }}
+  {{- /* The Job sets ttlSecondsAfterFinished itself, by its result and by the tool that has created it. */}}
   podFailurePolicy:
     rules:
       - {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
@@ -122,39 +158,37 @@ spec:
       annotations: {{ merge $annotations $.Values.podAnnotations | toJson }}
     spec:
       {{- include "stepdown.jobPod" $ | nindent 6 }}
-      serviceAccountName: stepdown-upgrade
+      serviceAccountName: {{ ternary "stepdown-upgrade" "stepdown-check" $rolls }}
       automountServiceAccountToken: {{ $rolls }}
       containers:
         - name: {{ $job }}
           image: {{ quote $.Values.image }}
           {{- if $rolls }}
-          command: [/bin/bash, -euc, {{ include "stepdown.script" (list $ "call-api" "check-config" "run-roll" "run-old-roll") }}, roll]
+          command: [/bin/bash, -euc, {{ include "stepdown.script" (list $ "check-config" "run-roll") }}, roll]
           {{- else }}
-          command: [/bin/bash, -euc, {{ print ($.Files.Get "scripts/check-config") "check_config" | quote }}, check]
+          command: [/bin/bash, -euc, {{ include "stepdown.script" (list $ "check-config" "run-check") }}, check]
           {{- end }}
-          {{- if and $rolls ($.Values.roll).args }}
-          args: {{ toJson $.Values.roll.args }}
+          {{- with ternary ($.Values.roll).args $inputs $rolls }}
+          args: {{ toJson . }}
           {{- end }}
           env:
             - {name: JOB, value: {{ $name }}}
-            - {name: AUTOMATIC, value: {{ ($.Values.roll).automatic | default false | quote }}}
             - {name: POD_NAME, value: stepdown-0}
-            {{- with $.Values.sasl.secretName }}
-            - {name: BROKER_PASSWORD, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: broker}}}
+            {{- if $.Values.sasl.secretName }}
             {{- include "stepdown.inUseEnv" $ | nindent 12 }}
             {{- end }}
-            {{- include "stepdown.brokerEnv" $ | nindent 12 }}
+            {{- toYaml $env | nindent 12 }}
             {{- if $gateSecret }}
             {{- include "stepdown.gateEnv" $ | nindent 12 }}
             {{- end }}
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: {{ include "stepdown.containerSecurity" $ }}
-          resources: {{ include "stepdown.jobResources" $ }}
-          volumeMounts: {{- include "stepdown.brokerMounts" $ | nindent 12 }}
+          resources: {{ toJson ($.Values.roll).resources }}
+          volumeMounts: {{- toYaml $mounts | nindent 12 }}
             {{- if $gateSecret }}
             - {name: gate-certificate, mountPath: /etc/stepdown-gate, readOnly: true}
             {{- end }}
-      volumes: {{- include "stepdown.configVolumes" $ | nindent 8 }}
+      volumes: {{- toYaml $volumes | nindent 8 }}
         {{- with $gateSecret }}
         - {name: gate-certificate, secret: {secretName: {{ quote . }}}}
         {{- end }}

@@ -116,7 +116,7 @@ spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
   securityContext: {{- include "stepdown.podSecurity" . | nindent 4 }}
-  {{- include "stepdown.placement" (dict "replicas" 3 "values" $zookeeper "labels" $labels "root" .) | nindent 2 }}
+  {{- include "stepdown.placement" (dict "values" $zookeeper "labels" $labels "root" .) | nindent 2 }}
   containers:
     - name: zookeeper
       image: {{ quote $zookeeper.image }}
