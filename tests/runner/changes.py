@@ -171,7 +171,10 @@ COVERAGE = {
     "tests/kafka/cross tests/kafka/kafka_rig.py": jobs("kafka-all", "crossings"),
     "tests/soak/*": ["soak-short", "kafka-all/test_long_run", "end-to-end-rest/soak-short-test_soak"],
     "tests/docs/* units/release/notes": ["docs"],
-    "tests/upgrade/*": ["upgrade"],
+    "tests/upgrade/*": ["upgrade", "stored"],
+    "tests/stored/* broker/log/* broker/zk/znode* broker/backup/* broker/security/* broker/group/replay* "
+    "sidecar/driver/kafka/slot_* sidecar/*/*_record.* sidecar/drain/active_drain.* sidecar/drain/drain_status.*":
+        ["stored"],
 }
 
 

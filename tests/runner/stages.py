@@ -79,7 +79,7 @@ REAL_KUBERNETES = (
 SLOTS = {"faults/test_faults": 3, "hostile/test_floods": 2, "soak/test_soak": 2, "peers": 2, "kafka": 2,
          "kafka/test_streams": 3, "clients": 2, "clients/test_debian": 1, "clients/test_published": 1,
          "cluster/test_zookeeper_tls": 2, "kafka/test_comparison_tables": 3, "demo": 3, "faults/test_pauses": 2,
-         "faults/test_cross": 2, "applications": 2}
+         "faults/test_cross": 2, "applications": 2, "stored": 2}
 
 
 def build(directory, *options, cc="gcc"):
@@ -248,6 +248,7 @@ def end_to_end_stages(seed):
         stage("hostile", "client floods and malformed znodes", python("hostile", env=seed)),
         stage("faults", "fixed fault schedules", python("faults")),
         stage("upgrade", "a rolling upgrade from the released commits", python("upgrade", env=seed), "build-release"),
+        stage("stored", "samples of what each release has stored", python("stored"), "fetch-kafka-4", may_skip=False),
         stage("soak-short", "the soak's measurements", python("soak", env=seed)),
         stage("mixed", "a mixed cluster with Apache Kafka 3.9", python("peers", ["test_kafka_peer"]), "fetch-kafka",
               may_skip=False),

@@ -4,6 +4,7 @@ import select
 import socket
 import struct
 import time
+from typing import NamedTuple
 
 OPEN = ((31, "world", "anyone"),)
 READ_ONLY = ((1, "world", "anyone"),)
@@ -16,6 +17,17 @@ class ZooKeeperError(Exception):
     def __init__(self, code, path):
         super().__init__(f"error {code} at {path}")
         self.code = code
+
+
+class Stat(NamedTuple):
+    czxid: int
+    mzxid: int
+    ctime: int
+    mtime: int
+    version: int
+    cversion: int
+    aversion: int
+    owner: int
 
 
 def _buffer(data):
@@ -106,12 +118,17 @@ class ZooKeeperClient:
         (n,) = struct.unpack_from(">i", reply)
         return reply[4:4 + max(n, 0)]
 
-    def changed_ms(self, path):
-        """(data, wall clock of the last change in milliseconds) of a node that is there."""
+    def read(self, path):
+        """(data, Stat) of a node that is there."""
         reply = self._call(4, path, b"\0")
         (n,) = struct.unpack_from(">i", reply)
         n = max(n, 0)
-        return reply[4:4 + n], struct.unpack_from(">qqqq", reply, 4 + n)[3]
+        return reply[4:4 + n], Stat(*struct.unpack_from(">qqqqiiiq", reply, 4 + n))
+
+    def changed_ms(self, path):
+        """(data, wall clock of the last change in milliseconds) of a node that is there."""
+        data, stat = self.read(path)
+        return data, stat.mtime
 
     def set(self, path, data):
         self._call(5, path, _buffer(data) + struct.pack(">i", -1))
