@@ -19,7 +19,7 @@ jobs:
       - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates git
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the upgrade tests build the released commits
+          fetch-depth: 0 # the upgrade tests build the last release
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
       - uses: mamba-org/setup-micromamba@v2

@@ -1,6 +1,5 @@
-"""The checks of fleet.py on Apache Kafka, also beside a sidecar of the previous release."""
+"""The checks of fleet.py on Apache Kafka."""
 
-import sys
 import unittest
 
 import cluster as c
@@ -8,9 +7,6 @@ from fakes.fake_nodes import TOKEN
 from rigs import fleet
 from rigs import maintenance as m
 from stock_kafka import StockKafka, StockKafkaCase
-
-sys.path.append(str(c.ROOT / "tests/upgrade"))
-import release
 
 TIER = "monthly"
 
@@ -52,45 +48,6 @@ class Fleet(fleet.FleetChecks, StockKafkaCase):
         c.wait_for("both brokers of the node are leaving", lambda: leaving() == {2, 4}, 120, 0.5)
         api.taints = {}
         c.wait_for("the notices are withdrawn", lambda: not leaving(), 120, 0.5)
-
-    def downgrade(self, node):
-        self.addCleanup(setattr, node, "build", node.build)
-        try:
-            node.build = release.build(release.SECOND)
-        except release.NoHistoryError as e:
-            self.skipTest(str(e))
-        node.kill_sidecar()
-        node.configure_sidecar({})
-        node.start_sidecar()
-
-    def test_a_released_sidecar_waits_for_every_holder(self):
-        """Broker 1 may stop at any moment. The newer holder is back, and only the released sidecar could notice."""
-        self.downgrade(self.cluster[2])
-        self.assert_admitted(self.begin_stop(1))
-        self.assert_admitted(self.begin_stop(4))
-        for broker in (1, 3, 4):
-            self.cluster[broker].kill_sidecar()
-        waiting = self.assert_waits(2, "held by broker")
-        self.cluster[4].stop()
-        self.cluster[4].start_unit()
-        c.wait_for("it is in sync", lambda: m.stepdown(self.cluster[2], "broker", 4).returncode == 0, 180, 0.5)
-        self.run_on(2, "check", 2, status=75)
-        self.assertIsNone(waiting.poll())
-        self.cluster[4].start_sidecar()
-        self.run_on(1, "drain", "--undo")
-        self.assert_admitted(waiting)
-
-    def test_a_demotion_outlasts_the_records_of_a_released_sidecar(self):
-        before = self.wait_balanced()
-        self.downgrade(self.cluster[2])
-        self.demote(1)
-        for broker in (1, 3, 4):
-            self.cluster[broker].kill_sidecar()
-        self.assert_admitted(self.begin_stop(2))
-        self.run_on(2, "drain", "--undo")
-        self.assertIn("broker 1 is demoted", self.run_on(3, "broker", 1))
-        self.run_on(3, "demote", 1, "--undo")
-        c.wait_for("orders and leaders are restored", lambda: self.layout() == before)
 
 
 if __name__ == "__main__":

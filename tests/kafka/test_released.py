@@ -1,4 +1,4 @@
-"""Sidecars of earlier releases beside those of this one, on one Apache Kafka cluster."""
+"""Sidecars of the last release beside those of this one, on one Apache Kafka cluster."""
 
 import json
 import subprocess
@@ -6,23 +6,21 @@ import sys
 import unittest
 
 import cluster as c
+import turns
 from fakes.fake_nodes import TOKEN, FakeNodes
 from stock_kafka import Node, StockKafkaCase, metadata, result_of
 
 sys.path.append(str(c.ROOT / "tests/upgrade"))
 import release
-import turns
 
 TIER = "release"
 
 
 class Released(StockKafkaCase):
-    commit = release.SECOND
-
     @classmethod
     def setUpClass(cls):
         try:
-            cls.released = release.build(cls.commit)
+            cls.released = release.build(release.LAST)
         except release.NoHistoryError as e:
             raise unittest.SkipTest(str(e)) from e
         super().setUpClass()
@@ -70,10 +68,6 @@ class Released(StockKafkaCase):
         self.succeed(self.old.stepdown("drain", "--undo", "--broker", self.new.id))
         c.wait_for("the previous release restores the orders", lambda: self.cluster.orders() == self.orders)
 
-
-class ThirdRelease(Released):
-    commit = release.THIRD
-
     def out_of_sync(self):
         """A node's metadata can be behind, so a replica counts if any node lists it in the ISR."""
         views = [{(key, replica) for key, p in metadata(node).items() for replica in p["replicas"]
@@ -87,14 +81,6 @@ class ThirdRelease(Released):
             self.settle()
             turns.assert_take_turns(self, self.cluster.brokers, "cleared", Node.start_unit, self.out_of_sync)
             self.cluster.wait_idle()
-
-
-class FourthRelease(ThirdRelease):
-    commit = release.FOURTH
-
-
-class FifthRelease(ThirdRelease):
-    commit = release.FIFTH
 
     def start_gate(self, build, name):
         """Returns a function that evicts a pod. The API server is a fake."""

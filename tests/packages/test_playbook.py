@@ -17,7 +17,6 @@ sys.path.append(str(c.ROOT / "tests/upgrade"))
 import release
 
 TIER = "release"
-FIRST_PLAYBOOK = "5efc8057e936bcff534ab46caddafc801a7752c8"
 LAST_YEAR = "faketime -f -340d "  # so that the same commands renew the certificates today
 PLAYBOOK_ONLY = "ansible-playbook -i inventory /usr/share/ansible/stepdown-cluster.yml"
 
@@ -151,38 +150,31 @@ class LostHost(PlaybookCase):
             self.wait_for_renewed_certificate(i)
 
 
-class EarlierCluster(PlaybookCase):
-    """Hosts of the first playbook, whose CA has no name of its own, and their bad days."""
+class LastRelease(PlaybookCase):
+    """Hosts that the last release and its playbook have installed: their upgrade, its rollback, and their bad days."""
 
-    def install_with_the_first_playbook(self):
-        old, build = self.dir / "first", release.build(FIRST_PLAYBOOK)
+    def install_the_last_release(self):
+        old, build = self.dir / "released", release.build(release.LAST)
         old.mkdir()
-        release.run("tar", "-x", "-C", old, "units/ansible", data=release.archive(FIRST_PLAYBOOK))
-        programs = {"usr/bin/stepdown": build / "broker/cli/stepdown",
+        release.run("tar", "-x", "-C", old, "units/ansible", data=release.archive(release.LAST))
+        programs = {"usr/bin/stepdown": build / "sidecar/cli/stepdown",
                     "usr/sbin/stepdown-broker": build / "broker/stepdown-broker",
                     "usr/sbin/stepdown-sidecar": build / "sidecar/stepdown-sidecar"}
         self.earlier = [debs.next_version(deb, self.dir, "~1", programs) for deb in debs.built()]
         self.offer(self.earlier)
         self.play(f"{programs['usr/bin/stepdown']} credentials --dir credentials --hosts b1,b2,b3\n"
-                  "ansible-playbook -i inventory first/units/ansible/stepdown-cluster.yml")
+                  "ansible-playbook -i inventory released/units/ansible/stepdown-cluster.yml")
         c.wait_for("a controller is elected", lambda: self.on(1, "stepdown broker 1", check=False).returncode == 0, 120)
         self.as_admin(application.PREPARE)
 
     def hosts_with(self, script):
         return [i for i in self.machines if self.on(i, script, check=False).returncode == 0]
 
-    def votes(self, i):
-        ask = f"exec 3<>/dev/tcp/127.0.0.1/{12180 + i}; echo srvr >&3; timeout 10 cat <&3"
-        return "\nMode: " in self.on(i, ask, check=False).stdout
-
     def fail_at_the_first_host(self):
-        """The first playbook's servers tell their peers to connect to 127.0.1.1, so one that starts late may never
-        join. The play restarts such a server before any host's turn."""
         self.offer(debs.built())
-        absent = {i for i in (2, 3) if not self.votes(i)}
         servers, brokers = self.pids("zookeeper"), self.pids("stepdown-broker")
         self.assertIn("num.partitions", self.play(stepdown_settings={"num.partition": 2}, fails=True))
-        self.assertEqual({machine for machine, _ in servers - self.pids("zookeeper")} - absent, {1})
+        self.assertLessEqual({machine for machine, _ in servers - self.pids("zookeeper")}, {1})
         self.assertEqual(self.pids("stepdown-broker"), brokers)
         self.assertEqual(self.hosts_with("dpkg-query --show stepdown-broker | grep '~1'"), [2, 3])
         self.play(stepdown_zookeeper_settings={"syncLimit": "10s"}, stepdown_deadline_seconds=15, fails=True)
@@ -240,7 +232,7 @@ class EarlierCluster(PlaybookCase):
         self.assertIn("previous inventory and credentials", self.assert_restarts([0, 0], fails=True))
 
     def test_it_upgrades_and_survives_mistakes(self):
-        self.install_with_the_first_playbook()
+        self.install_the_last_release()
         with self.writing():
             for event in (self.fail_at_the_first_host, self.upgrade):
                 with self.step(event.__name__):

@@ -1,11 +1,11 @@
 """Install the test dependencies, build Stepdown and run its tests.
 
   ./check           the unit tests, and one real drain each in plain processes and under systemd
-  ./check ci        also lint, models, sanitizers, upgrades and every end-to-end area, with fixed seeds
+  ./check ci        also lint, models, sanitizers, an upgrade and every end-to-end area, with fixed seeds
   ./check changed   the tests of the files that differ from the upstream branch
   ./check --failed  what failed in the last run
   ./check quick     fast lint, fast unit tests and one cluster
-  ./check --release also TSan, random faults, all upgrades, and the main Kafka, Kubernetes and package tests
+  ./check --release also TSan, random faults, and the main Kafka, Kubernetes and package tests
   ./check --all     also the monthly tests: fuzzing, a soak, other systems, and every Kafka and Kubernetes test
   ./check STAGE...  only these stages and the builds they need; STAGE/JOB runs one job
 

@@ -1,4 +1,4 @@
-"""Fills a cache that a test would otherwise fill while other tests are running: prepare.py release|releases|schemas"""
+"""Fills a cache that a test would otherwise fill while other tests are running: prepare.py release|schemas"""
 
 import sys
 
@@ -7,10 +7,9 @@ import test_manifests
 from results import SKIP_STATUS
 
 match sys.argv[1:]:
-    case ["release" | "releases" as which]:
+    case ["release"]:
         try:
-            for commit in release.COMMITS if which == "releases" else (release.COMMITS[0], *release.COMMITS[-2:]):
-                release.build(commit)
+            release.build(release.LAST)
         except release.NoHistoryError as error:
             print(error)
             sys.exit(SKIP_STATUS)

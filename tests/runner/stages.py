@@ -166,9 +166,7 @@ def build_stages():
         stage("build-coverage", "gcc with gcov",
               build("build-coverage", "-Db_coverage=true", "--buildtype=plain", "-Dc_args=-fprofile-update=atomic")),
         stage("build-fuzz", "the libFuzzer targets", [Job("build", [SETUP, "fuzz", "build-fuzz", "-Dwerror=true"])]),
-        stage("build-release", "the first and the last two released commits, from git",
-              [Job("build", [*prepare, "release"], support)]),
-        stage("build-releases", "all released commits", [Job("build", [*prepare, "releases"], support)]),
+        stage("build-release", "the last release, from git", [Job("build", [*prepare, "release"], support)]),
         stage("build-packages", "the Debian packages", [Job("build", ["units/debian/build"], slots=2)]),
         # No other build has the headers of glibc 2.28 and Linux 4.18, and a release cannot be built without this one.
         Stage("build-portable", "the portable packages", Phase.BUILD, RELEASE,
@@ -247,7 +245,7 @@ def end_to_end_stages(seed):
               python("kubernetes", without=[*REAL_KUBERNETES, *CHARTS], env=seed), "fetch-schemas"),
         stage("hostile", "client floods and malformed znodes", python("hostile", env=seed)),
         stage("faults", "fixed fault schedules", python("faults")),
-        stage("upgrade", "a rolling upgrade from the released commits", python("upgrade", env=seed), "build-release"),
+        stage("upgrade", "a rolling upgrade from the last release", python("upgrade", env=seed), "build-release"),
         stage("stored", "samples of what each release has stored", python("stored"), "fetch-kafka-4", may_skip=False),
         stage("soak-short", "the soak's measurements", python("soak", env=seed)),
         stage("mixed", "a mixed cluster with Apache Kafka 3.9", python("peers", ["test_kafka_peer"]), "fetch-kafka",
@@ -290,8 +288,7 @@ def by_tier(job, least):
 
 def assign_tiers(stages):
     """Moves the tests that are not for every commit from the stages of CI to a stage of their own."""
-    rest = Stage("end-to-end-rest", "the end-to-end tests that CI has no time for", Phase.END_TO_END, RELEASE, [],
-                 ("build-releases",))
+    rest = Stage("end-to-end-rest", "the end-to-end tests that CI has no time for", Phase.END_TO_END, RELEASE, [], ())
     for stage in stages:
         least = "monthly" if stage.modes == MONTHLY else "release" if stage.modes == RELEASE else "commit"
         stage.jobs = [part for job in stage.jobs for part in by_tier(job, least)]
@@ -331,7 +328,7 @@ def kubernetes_stages():
               ("build-gcc", "fetch-kubernetes")),
         Stage("kubernetes-real", "every other test with real Kubernetes", Phase.ALONE, RELEASE,
               [replace(job, timeout_s=3600) for job in (*real.values(), other_drains, *gates, *tables, *releases)],
-              ("build-gcc", "build-images", "build-kubernetes", "fetch-schemas", "fetch-kafka-4", "build-releases"),
+              ("build-gcc", "build-images", "build-kubernetes", "fetch-schemas", "fetch-kafka-4", "build-release"),
               may_skip=False),
     ]
 
@@ -369,7 +366,7 @@ def long_stages():
                                             "test_waiting"])
                    + python("kafka", ["test_faults"], env={"STEPDOWN_KAFKA_RUNS": "10"})
                    + kafka_waiting_jobs() + tables),
-              "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", "build-releases", may_skip=False),
+              "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", "build-release", may_skip=False),
         stage("clients", "eight clients and Kafka's tools",
               slow(python("clients", without=["test_debian", "test_published", "test_suites"])),
               "fetch-clients", may_skip=False),
@@ -380,8 +377,8 @@ def long_stages():
               "fetch-clients", may_skip=False, phase=Phase.ALONE),
         stage("packages", "the Debian packages in a minimal root and on hosts with real systemd",
               [*python("packages", without=[*OTHER_SYSTEMS, "test_playbook"], in_memory=False),
-               *slow(one_job_per_class(*python("packages", ["test_playbook"], in_memory=False), ["EarlierCluster"]))],
-              "build-packages", may_skip=False, phase=Phase.ALONE),
+               *slow(one_job_per_class(*python("packages", ["test_playbook"], in_memory=False), ["LastRelease"]))],
+              "build-packages", "build-release", may_skip=False, phase=Phase.ALONE),
         stage("packages-13", "a build of the Debian packages on Debian 13",
               python("packages", ["test_debian_13"], in_memory=False), "fetch-debian", may_skip=False,
               phase=Phase.ALONE),

@@ -79,7 +79,7 @@ class Selection(unittest.TestCase):
     def test_a_file_with_two_tiers_has_a_job_for_each(self):
         for mode, expected in (("ci", ["commit"]), ("release", ["commit", "release"]), ("all", ["commit", "release"])):
             found = [job.command[3:] for stage in stages.select(stages.table(), [mode]) for job in stage.jobs
-                     if "tests/upgrade/test_upgrade.py" in job.command]
+                     if "tests/cluster/test_decommission.py" in job.command]
             self.assertEqual(found, [[f"--tier={tier}"] for tier in expected])
 
     def test_a_release_includes_ci_and_nothing_monthly(self):

@@ -5,16 +5,7 @@ import subprocess
 
 import cluster as c
 
-FIRST = "3438131946b10cf85a19d0e570b04ff6479c8ea1"  # has neither consumer groups nor transactions
-SECOND = "45a997c61b135800c4e0e32f275ff1986cfe635e"
-THIRD = "4f6f6c5f83b18330b487862288f1e39f30a80878"  # format version 3
-FOURTH = "7eaedc9dce18e124fb517c2c79013e942508a25a"  # format version 4
-FIFTH = "50c0886baca34033d539048019925e793855a63a"  # format version 5
-SIXTH = "201389ed816d2b52e4299a3201e093bcdec94e07"  # format version 6
-SEVENTH = "1e0c0c237c7b86fd427185aee42f23675d7b1fc0"  # format version 7
-EIGHTH = "5efc8057e936bcff534ab46caddafc801a7752c8"  # format version 8
 LAST = "04b92b01c62b977d3c669dd7350e45e552bf5edf"  # release 0.8
-COMMITS = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH)
 CCACHE = (c.SUPPORT / "setup", "ccache")
 
 

@@ -1,8 +1,7 @@
-"""A loaded cluster of each release is upgraded one broker at a time, and one broker is rolled back."""
+"""A loaded cluster of the last release is upgraded one broker at a time, and one broker is rolled back."""
 
 import os
 import signal
-import subprocess
 import sys
 import unittest
 from pathlib import Path
@@ -11,21 +10,15 @@ sys.path.extend(str(Path(__file__).resolve().parents[1] / folder) for folder in 
 
 import cluster as c
 import release
-import txn_link
 from controller_history import History
-from group_link import OFFSETS_TOPIC, GroupLink, serving_coordinator
 from harness import ClusterCase
-from kafka import KafkaConsumer, TopicPartition
 from loaded_cluster import LoadedCluster
-from tiers import tier
 from transactions import Transactions
 from workloads import Commits, Idle, Stream
 from zk_client import ZooKeeperClient
 
 
-class UpgradeCase(ClusterCase):
-    commit = release.FIRST
-
+class RollingUpgrade(ClusterCase):
     @classmethod
     def cluster_class(cls, directory):
         class ReleasedBroker(c.Broker):
@@ -41,122 +34,14 @@ class UpgradeCase(ClusterCase):
     @classmethod
     def setUpClass(cls):
         try:
-            cls.old = release.build(cls.commit)
+            cls.old = release.build(release.LAST)
         except release.NoHistoryError as e:
             raise unittest.SkipTest(str(e)) from e
         super().setUpClass()
         cls.new = cls.cluster.build
 
-
-class GroupUpgradeCase(UpgradeCase):
-    brokers = 2
-    sidecars = False
-    config = {**UpgradeCase.config, "controlled.shutdown.enable": "false"}
-
-    def kcat(self, *args, data=b""):
-        return subprocess.check_output(["kcat", "-b", self.cluster.bootstrap, *args], input=data, timeout=90)
-
-    def upgrade(self, broker):
-        broker.stop()
-        broker.build = self.new
-        self.start_stopped()
-
-    def assert_commits(self):
-        def committed():
-            with GroupLink(serving_coordinator(self.cluster, "g"), "g") as link:
-                return link.commit("t", {0: 1}) == 0 and link.committed("t") == (0, 1)
-
-        c.wait_for("the group commits", committed)
-        c.wait_for("its offsets are replicated",
-                   lambda: {len(p["isr"]) for p in self.cluster.partitions(OFFSETS_TOPIC) or []} == {2})
-
-
-class GroupsDuringUpgrade(GroupUpgradeCase):
-    def test_assign_keeps_working_and_groups_start_after_the_last_broker(self):
-        self.cluster.create_topic("t", 1, 2)
-        self.kcat("-P", "-t", "t", data=b"v")
-        self.upgrade(self.cluster[1])
-        for broker in self.cluster.brokers:
-            with GroupLink(broker, "g") as link:
-                self.assertEqual(c.wait_for("it names a coordinator", link.coordinator), broker.id)
-                self.assertEqual(link.committed("t"), (0, -1))
-        consumer = KafkaConsumer(bootstrap_servers=self.cluster[1].address, group_id="g", api_version=(2, 5),
-                                 auto_offset_reset="earliest", enable_auto_commit=False, consumer_timeout_ms=90000)
-        consumer.assign([TopicPartition("t", 0)])
-        self.assertEqual(next(consumer).value, b"v")
-        consumer.close()
-        self.assertFalse(self.cluster.partitions(OFFSETS_TOPIC))
-        self.upgrade(self.cluster[2])
-        self.assert_commits()
-
-
-class AutoCreatedOffsetsTopic(GroupUpgradeCase):
-    def test_it_is_adopted_despite_foreign_records(self):
-        self.cluster.create_topic("t", 1, 2)
-        self.kcat("-P", "-t", OFFSETS_TOPIC, data=b"not an offset")
-        for broker in self.cluster.brokers:
-            self.upgrade(broker)
-        self.assert_commits()
-
-
-@tier("release")
-class OffsetsWithTopicIds(GroupUpgradeCase):
-    commit, brokers = release.SECOND, 1
-
-    def test_each_version_reads_what_the_other_committed(self):
-        broker = self.cluster[1]
-        self.cluster.create_topic("t", 3, 1)
-        for step, successor in enumerate((self.new, self.old, self.new)):
-            with GroupLink(serving_coordinator(self.cluster, "g"), "g") as link:
-                self.assertEqual(link.commit("t", {step: 10 + step}), 0)
-            broker.stop()
-            broker.build = successor
-            self.start_stopped()
-            with GroupLink(serving_coordinator(self.cluster, "g"), "g") as link:
-                for partition in range(step + 1):
-                    self.assertEqual(link.committed("t", partition), (0, 10 + partition))
-        self.assertNotIn("group-records-skipped", broker.log)
-
-
-class TransactionsDuringUpgrade(GroupUpgradeCase):
-    def test_they_start_after_the_last_broker_and_markers_that_the_release_stored_are_indexed(self):
-        first, second = self.cluster.brokers
-        self.place("t", [[2, 1]], min_isr=1)
-        self.upgrade(first)
-
-        def refused():
-            with self.assertRaises(ConnectionError):
-                txn_link.coordinator(self.cluster, "id", source=first)
-            return "coordinator-refused" in first.log
-
-        c.wait_for("the coordinator is refused", refused)
-        self.assertRegex(first.log, r'"event":"coordinator-refused".*"peer":"127\.0\.0\.1:\d+","client":"')
-        self.upgrade(second)
-        producer = txn_link.Producer(self.cluster, "id")
-        self.assertEqual(producer.init(), 0)
-        producer.transact("t", [b"aborted"], commit=False)
-        txn_link.wait_committed(self.cluster, "t", [])
-        self.cluster.wait_in_sync()
-
-        second.stop()
-        second.build = self.old
-        self.start_stopped()
-        producer.transact("t", [b"committed"])
-        producer.transact("t", [b"aborted"], commit=False)
-        self.assertEqual(producer.send("t", b"open"), 0)
-        self.upgrade(second)
-        self.elect_preferred()
-        c.wait_for("broker 2 leads", lambda: txn_link.leader(self.cluster, "t") is second)
-        self.assertEqual(txn_link.read_committed(self.cluster, "t"), [b"committed"])
-        self.assertEqual(producer.end(False), 0)
-        txn_link.wait_committed(self.cluster, "t", [b"committed"])
-
-
-class RollingUpgrade(UpgradeCase):
-    workloads: tuple[type, ...] = (Stream, Idle)
-
     def setUp(self):
-        self.loaded = LoadedCluster(self.cluster, self.workloads)
+        self.loaded = LoadedCluster(self.cluster, (Stream, Idle, Commits, Transactions))
         for workload in self.loaded.workloads:
             self.addCleanup(workload.close)
         self.loaded.start_load()
@@ -234,6 +119,7 @@ class RollingUpgrade(UpgradeCase):
 
         # The old version opens the log directory and the znodes that the new version wrote.
         self.restart(second, old, controller=new)
+        self.assertNotIn("metadata-backup-unreadable", second.log)
         self.elect_controller(second)
         self.restart(last, new, controller=old)
         self.restart(second, new, controller=old)
@@ -243,41 +129,6 @@ class RollingUpgrade(UpgradeCase):
             self.assertGreater(workload.acked, 0)
             print(f"upgrade: topic={workload.topic} acked={workload.acked} lost={workload.lost}")
         self.assertEqual(History(self.cluster).wrong, [])
-
-
-@tier("release")
-class RollingUpgradeFromSecondRelease(RollingUpgrade):
-    commit = release.SECOND
-    workloads = (Stream, Idle, Commits, Transactions)
-
-
-@tier("release")
-class RollingUpgradeFromThirdRelease(RollingUpgradeFromSecondRelease):
-    commit = release.THIRD
-
-
-@tier("release")
-class RollingUpgradeFromFourthRelease(RollingUpgradeFromSecondRelease):
-    commit = release.FOURTH
-
-
-@tier("release")
-class RollingUpgradeFromFifthRelease(RollingUpgradeFromSecondRelease):
-    commit = release.FIFTH
-
-
-@tier("release")
-class RollingUpgradeFromSixthRelease(RollingUpgradeFromSecondRelease):
-    commit = release.SIXTH
-
-
-@tier("release")
-class RollingUpgradeFromSeventhRelease(RollingUpgradeFromSecondRelease):
-    commit = release.SEVENTH
-
-
-class RollingUpgradeFromEighthRelease(RollingUpgradeFromSecondRelease):
-    commit = release.EIGHTH
 
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@ import cluster as c
 
 
 def begin_hook(case, broker):
-    env = {"SERVICE_RESULT": "success", "MAINPID": str(broker.pid()), "STEPDOWN": broker.build / "broker/cli/stepdown"}
+    env = {"SERVICE_RESULT": "success", "MAINPID": str(broker.pid()), "STEPDOWN": broker.build / "sidecar/cli/stepdown"}
     command = ["sh", broker.build / "hooks/execstop", "--restart", "--config", broker.dir / "sidecar.yaml",
                "--result-file", broker.dir / "last-stop.json"]
     with open(broker.dir / "execstop.log", "ab") as log:
@@ -19,7 +19,7 @@ def begin_hook(case, broker):
 
 
 def awaited_by(broker):
-    command = [broker.build / "broker/cli/stepdown", "drain", "--status", "--json", "--config",
+    command = [broker.build / "sidecar/cli/stepdown", "drain", "--status", "--json", "--config",
                broker.dir / "sidecar.yaml"]
     status = json.loads(subprocess.run(command, capture_output=True, timeout=60, check=False).stdout)
     return status.get("state") == "waiting_for_slot" and (status["slot"] or {}).get("broker")
