@@ -119,6 +119,20 @@ class Clusters(SampleCase):
             while zk.read("/")[1].mzxid < saved["zxid"]:
                 zk.set("/", b"")
 
+    def start_without_the_holder(self):
+        def knows_every_leader(broker):
+            try:
+                return all(p["leader"] >= 0 for p in metadata(broker).values())
+            except (OSError, EOFError):  # it closes the connection until the controller has sent it the metadata
+                return False
+
+        running = self.cluster.brokers[:2]
+        for broker in running:
+            broker.start(wait=False)
+        for broker in running:
+            broker.wait_running()
+            c.wait_for(f"broker {broker.id} knows every leader", lambda b=broker: knows_every_leader(b))
+
     def check_backup(self):
         """It alone rebuilds the metadata in an empty ZooKeeper."""
         with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
@@ -138,6 +152,8 @@ class Clusters(SampleCase):
 
     def check_logs(self):
         cluster, logs, committed = self.cluster, self.expected["logs"], self.expected["committed"]
+        for name, (_, end) in self.expected["ends"].items():  # a high watermark waits for the follower
+            c.wait_for(f"{name} reaches offset {end}", lambda n=name, e=end: contents.offset_at(cluster, n, -1) >= e)
         self.assertEqual(contents.records(cluster, logs, committed=False), logs)
         self.assertEqual(contents.records(cluster, committed), committed)
         for name, lines in logs.items():
@@ -229,10 +245,7 @@ class Clusters(SampleCase):
             self.check_backup()
         self.restore_znodes()
         try:
-            for i in (1, 2):
-                self.cluster[i].start(wait=False)
-            c.wait_for("every partition has a leader", lambda: (v := self.cluster.get("/v1/cluster"))
-                       and len(v["brokers"]) == 2 and not v["offline"])
+            self.start_without_the_holder()
             self.check_metadata(version)  # before a consumer makes the cluster create its offsets topic
             self.check_logs()
             self.check_idempotent_producer()
@@ -315,7 +328,7 @@ class SlotTopics(SampleCase):
         states = sorted((state["captured_s"], version, name, state) for version in VERSIONS
                         for name, state in expected_of(version).get("kafka", {}).items())
         self.clock = directory / "clock"
-        wrong_clock.set_offset(self.clock, states[0][0] - int(time.time()))
+        wrong_clock.set_offset(self.clock, states[0][0] - 86400 - int(time.time()))  # it only advances
         kafka = OneNode(directory / "kafka")
         self.node = node = NodeWithClock(kafka, 1)
         kafka.brokers = [node]
