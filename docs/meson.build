@@ -6,6 +6,8 @@ install_man(man_pages)
 install_subdir('.', install_dir: get_option('datadir') / 'doc' / 'stepdown', strip_directory: true,
     exclude_directories: ['man'], exclude_files: ['meson.build'])
 
+install_data('../CHANGELOG.md', install_dir: get_option('datadir') / 'doc' / 'stepdown')
+
 # bash looks for a command's completion in a file of its name.
 completion = custom_target('bash-completion', command: [cli_exe, 'completion', 'bash'], capture: true, output: 'stepdown',
     install: true, install_dir: get_option('prefix') / get_option('datadir') / 'bash-completion' / 'completions')

@@ -8,7 +8,6 @@ from manual_page import unindent
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDERS = (".ci", "broker", "docs", "hooks", "manifests", "sidecar", "tests", "units")
-MOVED = "# This page has moved\n"
 BLOCK = re.compile(r"(?ms)^```(\w*)\n(.*?)^```")
 
 
@@ -19,7 +18,7 @@ def sources():
     return {
         str(path.relative_to(ROOT)): path.read_text(encoding="utf-8", errors="replace")
         for path in sorted(paths)
-        if path.is_file() and path.suffix not in (".svg", ".png") and not {"corpus", "__pycache__"} & set(path.parts)
+        if path.is_file() and path.suffix not in (".svg", ".png", ".xz") and not {"corpus", "__pycache__"} & set(path.parts)
     }
 
 
@@ -28,8 +27,7 @@ def pages():
 
 
 def manual():
-    """The pages under docs, without those that only forward a released address."""
-    return {name: text for name, text in pages().items() if name.startswith("docs/") and not text.startswith(MOVED)}
+    return {name: text for name, text in pages().items() if name.startswith("docs/")}
 
 
 def blocks(text, language):

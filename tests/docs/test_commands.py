@@ -14,7 +14,7 @@ import unittest
 import cluster
 from pages import ROOT, blocks, pages, prose, sources
 
-PROGRAMS = {"stepdown": "broker/cli", "stepdown-broker": "broker", "stepdown-sidecar": "sidecar"}
+PROGRAMS = {"stepdown": "sidecar/cli", "stepdown-broker": "broker", "stepdown-sidecar": "sidecar"}
 SCRIPTS = r"\./check|\./demo|tests/bench/\w+|tests/faults/run|tests/support/cluster"
 INVOCATION = re.compile(
     rf"(?m)(?:^|[|;&(] *|until |-- |^(?:chrt|nice) \S+ \S+ )({'|'.join(PROGRAMS)}|{SCRIPTS}) ([^|;&)#\n]*)"

@@ -60,11 +60,9 @@ class References(unittest.TestCase):
         released = find(r"(?m)^docs/.*", {"released": sources()["tests/docs/released_addresses.txt"]})
         self.assert_all(released, lambda _, address: resolves(ROOT, address))
 
-    def test_nothing_current_cites_a_page_that_has_moved(self):
-        moved = [name.removeprefix("docs/") for name in pages() if name.startswith("docs/") and name not in manual()]
-        self.assertTrue(moved)
-        current = {name: text for name, text in sources().items() if not name.endswith("released_addresses.txt")}
-        self.assertEqual(find("|".join(map(re.escape, moved)), current), [])
+    def test_only_the_changelog_speaks_of_a_release_before_the_last(self):
+        product = {name: text for name, text in sources().items() if not name.startswith(("tests/", "CHANGELOG.md"))}
+        self.assertEqual(find(r"(?i)\b(?:release|chart|stepdown|version)s?\s+(?:up to\s+)?0\.[1-7]\b", product), [])
 
     def test_each_alert_links_to_a_runbook_that_names_it_and_has_steps(self):
         def is_runbook(_, link):

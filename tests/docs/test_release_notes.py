@@ -1,4 +1,4 @@
-"""A release publishes its own section of the upgrade notes."""
+"""A release publishes its own section of the changelog."""
 
 import re
 import subprocess
@@ -13,11 +13,11 @@ def notes(version):
 
 
 class ReleaseNotes(unittest.TestCase):
-    def test_the_current_version_has_one_section_without_links(self):
-        (version,) = re.findall(r"(?m)^    version: '(.*)',$", sources()["meson.build"])
+    def test_the_newest_version_has_one_section_without_links(self):
+        version = re.search(r"(?m)^## (\S+)", sources()["CHANGELOG.md"])[1]
         result = notes(version)
         self.assertEqual(result.returncode, 0, result.stderr)
-        self.assertEqual(re.findall(r"(?m)^## From \S+ to (.*)", result.stdout), [version.rpartition(".")[0]])
+        self.assertEqual(re.findall(r"(?m)^## (\S+)", result.stdout), [version])
         self.assertNotIn("](", result.stdout)
 
     def test_a_version_without_a_section_fails(self):

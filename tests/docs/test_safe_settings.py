@@ -7,9 +7,9 @@ import yaml
 
 from pages import sources
 
-TIMEOUT = "zookeeper.session.timeout.ms"
 TOPICS = ("default.replication.factor", "min.insync.replicas", "auto.create.topics.enable")
-STOPS = ("deadline.policy", "shutdown.detect")
+# Their defaults are safe, so a file that set one would only hide a change of the default.
+DEFAULTED = ("zookeeper.session.timeout.ms", "deadline.policy", "shutdown.detect", "drain.slot.leaders.wait")
 
 
 def load(name):
@@ -17,33 +17,30 @@ def load(name):
 
 
 class SafeSettings(unittest.TestCase):
-    def assert_recommended(self, settings, *keys):
+    def assert_recommended(self, broker, sidecar=()):
         page = sources()["docs/operating/production.md"]
         recommended = yaml.safe_load("\n".join(re.findall(r"`([a-z.]+: \w+)`", page)))
-        self.assertEqual({key: settings.get(key) for key in keys}, {key: recommended[key] for key in keys})
+        self.assertEqual({key: broker.get(key) for key in TOPICS}, {key: recommended[key] for key in TOPICS})
+        self.assertEqual({*broker, *sidecar} & set(DEFAULTED), set())
 
     def test_the_example_files(self):
-        self.assert_recommended(load("units/examples/broker.yaml"), TIMEOUT, *TOPICS)
-        self.assert_recommended(load("units/examples/sidecar.yaml"), *STOPS)
+        self.assert_recommended(load("units/examples/broker.yaml"), load("units/examples/sidecar.yaml"))
 
     def test_the_man_pages(self):
-        for page, keys in (("docs/man/stepdown-broker.yaml.5", (TIMEOUT, *TOPICS)),
-                           ("docs/man/stepdown-sidecar.yaml.5", STOPS)):
-            example = re.search(r"(?s)\.SH EXAMPLE\n\.nf\n(.*?)\.fi", sources()[page])[1]
-            self.assert_recommended(yaml.safe_load(example), *keys)
+        self.assert_recommended(*(
+            yaml.safe_load(re.search(r"(?s)\.SH EXAMPLE\n\.nf\n(.*?)\.fi", sources()[f"docs/man/{page}.yaml.5"])[1])
+            for page in ("stepdown-broker", "stepdown-sidecar")))
 
     def test_the_installation_guide(self):
-        broker, sidecar = re.findall(r"(?s)cat >/\S+ <<END\n(.*?)END", sources()["docs/operating/production.md"])
-        self.assert_recommended(yaml.safe_load(broker), TIMEOUT, *TOPICS)
-        self.assert_recommended(yaml.safe_load(sidecar), *STOPS)
+        files = re.findall(r"(?s)cat >/\S+ <<END\n(.*?)END", sources()["docs/operating/production.md"])
+        self.assert_recommended(*map(yaml.safe_load, files))
+
+    def test_the_playbook(self):
+        variables = load("units/ansible/roles/stepdown_cluster/vars/main.yml")
+        self.assert_recommended(variables["stepdown_broker_defaults"], variables["stepdown_sidecar_defaults"])
 
     def test_the_chart(self):
-        """Only an installation sets the timeout, which tests/kubernetes/test_real_upgrades.py checks."""
-        self.assert_recommended(load("manifests/helm/stepdown/values.yaml")["config"], *TOPICS)
+        self.assert_recommended(load("manifests/helm/stepdown/values.yaml")["config"])
 
-    def test_the_overlays_with_the_production_component(self):
-        patch = load("manifests/components/production/kustomization.yaml")["patches"][0]
-        (broker,) = yaml.safe_load(patch["patch"])["spec"]["template"]["spec"]["containers"]
-        env = {variable["name"]: variable.get("value") for variable in broker["env"]}
-        timeout = {TIMEOUT: int(env["STEPDOWN_ZOOKEEPER_SESSION_TIMEOUT_MS"])}
-        self.assert_recommended(load("manifests/base/broker.yaml") | timeout, TIMEOUT, *TOPICS)
+    def test_the_overlays(self):
+        self.assert_recommended(load("manifests/base/broker.yaml"), load("manifests/base/sidecar.yaml"))

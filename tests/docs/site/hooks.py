@@ -5,8 +5,6 @@ import re
 from pathlib import Path
 from typing import Any
 
-MOVED = "This page has moved"
-
 
 def on_files(files: Any, **_: Any) -> None:
     for file in list(files):
@@ -20,10 +18,10 @@ def on_page_markdown(markdown: str, **_: Any) -> str:
 
 
 def on_post_build(config: Any, **_: Any) -> None:
-    """A search should find each section once, and not again as a whole page, nor a page that only forwards."""
+    """A search should find each section once, and not again as a whole page."""
     path = Path(config["site_dir"], "search/search_index.json")
     index = json.loads(path.read_text(encoding="utf-8"))
-    index["docs"] = [entry for entry in index["docs"] if "#" in entry["location"] and entry["title"] != MOVED]
+    index["docs"] = [entry for entry in index["docs"] if "#" in entry["location"]]
     for entry in index["docs"]:
         if re.fullmatch(r"\w+(\.\w+)+", entry["title"]):  # rank a key's definition above its mentions
             entry["text"] = f"{entry['title']}: {entry['text']}"

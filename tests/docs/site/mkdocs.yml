@@ -46,7 +46,6 @@ nav:
       - operating/scaling.md
       - operating/monitoring.md
       - operating/upgrades.md
-      - operating/upgrade-notes.md
   - Runbooks:
       - Stops: operating/stop-runbooks.md
       - Faults: operating/broker-runbooks.md
