@@ -97,7 +97,6 @@ if with_broker
 endif
 subdir('sidecar')
 subdir('sidecar/cli')
-subdir('broker/cli')
 subdir('units')
 subdir('hooks')
 subdir('manifests')

@@ -356,18 +356,19 @@ static const struct {
         bool of_broker; /* rejected if it names another broker than this sidecar's */
 } operations[] = {
         {"drain", do_drain, true},
-        {"drain-with-intent", do_drain, true},
         {"undo", do_undo, true},
         {"status", do_status, true},
         {"subscribe", do_status, true},
         {"restarted", do_restarted, true},
         {"doctor", do_doctor, false},
         {"cluster", do_cluster, false},
+        {"withdraw", do_withdraw, true},
+        {"reload", do_reload, true},
+        /* A hook of release 0.8 sends these for "drain". */
+        {"drain-with-intent", do_drain, true},
         {"drain-with-terms", do_drain, true},
         {"drain-with-host", do_drain, true},
         {"drain-or-decline", do_drain, true},
-        {"withdraw", do_withdraw, true},
-        {"reload", do_reload, true},
 };
 
 static void on_request(struct control_peer *p, const json_t *request, void *userdata)

@@ -21,4 +21,4 @@ subdir('lint')
 subdir('runner')
 
 # What ./demo needs: everything that is installed, and the load generator.
-alias_target('demo', broker_exe, sidecar_exe, hook_exe, generator_exe, cli_link, completion, loadgen_link)
+alias_target('demo', broker_exe, sidecar_exe, hook_exe, generator_exe, cli_exe, completion, loadgen_link)

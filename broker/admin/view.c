@@ -253,7 +253,7 @@ void admin_get_broker(struct http_request *r)
         http_reply_json(
                 r, MHD_HTTP_OK,
                 json_pack("{s:i, s:I, s:I, s:s, s:i, s:i, s:i, s:i, s:i, s:b, s:i, s:i, s:s, s:b, "
-                          "s:b, s:b, s:b, s:o, s:s*, s:o, s:I}",
+                          "s:b, s:b, s:b, s:o, s:s*, s:o, s:I, s:s}",
                           "broker", (int)env->broker_id, "epoch", (json_int_t)s.epoch, "started_ms",
                           (json_int_t)s.started_ms, "state", s.state, "leaders", (int)s.leaders,
                           "leaders_rf1", (int)s.leaders_rf1, "replicas", (int)s.replicas, "under_replicated",
@@ -263,7 +263,7 @@ void admin_get_broker(struct http_request *r)
                           (int)s.lease_valid, "fenced", (int)s.fenced, "caught_up", (int)s.caught_up,
                           "counts_stale", (int)s.counts_stale, "health", admin_health_json(&s.health),
                           "invocation_id", getenv("INVOCATION_ID"), "catch_up", catch_up_to_json(&s.catch_up),
-                          "abandoned_records", (json_int_t)s.abandoned_records));
+                          "abandoned_records", (json_int_t)s.abandoned_records, "release", STEPDOWN_VERSION));
 }
 
 void admin_get_livez(struct http_request *r)

@@ -3,7 +3,6 @@
 
 #include "api/remedy/remedy.h"
 #include "api/guards.h"
-#include "base/clock.h"
 #include "group/coordinator.h"
 #include "replica/internal_host.h"
 #include "replica/metadata_cache.h"
@@ -26,31 +25,15 @@ int32_t api_internal_partitions(struct api_request *r, enum internal_topic topic
         return n;
 }
 
-static struct wire_str report_deferred_transactions(struct api_request *r)
-{
-        static const char message[] = "transactions become available when all brokers are upgraded";
-        int64_t suppressed;
-
-        if (slog_gate_pass(&r->api->deferrals, clock_mono_ms(), &suppressed))
-                slog_notice("coordinator-refused", message, SL_STR("peer", r->net->peer),
-                            SL_STR("client", r->client), SL_INT("suppressed", suppressed));
-        return wire_str(message);
-}
-
-/* While groups are deferred, each broker serves the consumers that need no coordinator. */
 static int16_t locate(struct api_request *r, enum internal_topic topic, struct wire_str key,
-                      struct metadata_broker *ret, struct wire_str *ret_message)
+                      struct metadata_broker *ret)
 {
         const struct api_env *env = &r->api->env;
         int32_t n = api_internal_partitions(r, topic);
         struct metadata_leader leader = {.leader_id = -1};
 
-        if (n == PARTITIONS_DEFERRED && topic == INTERNAL_OFFSETS)
-                leader.leader_id = env->broker_id;
-        else if (n == PARTITIONS_DEFERRED)
-                *ret_message = report_deferred_transactions(r);
-        else if (n > 0 && !metadata_cache_leader(env->metadata, wire_str(internal_topic_names[topic]),
-                                                 internal_topic_partition_for(key, n), &leader))
+        if (n > 0 && !metadata_cache_leader(env->metadata, wire_str(internal_topic_names[topic]),
+                                            internal_topic_partition_for(key, n), &leader))
                 return KAFKA_COORDINATOR_NOT_AVAILABLE;
         return metadata_cache_broker(env->metadata, leader.leader_id, ret) ? KAFKA_NONE
                                                                            : KAFKA_COORDINATOR_NOT_AVAILABLE;
@@ -74,7 +57,7 @@ static struct find_coordinator_response_coordinator find(struct api_request *r, 
         else if (key_type == KEY_TYPE_GROUP || key_type == KEY_TYPE_TRANSACTION)
                 c.error_code =
                         locate(r, key_type == KEY_TYPE_GROUP ? INTERNAL_OFFSETS : INTERNAL_TRANSACTIONS, key,
-                               &broker, &c.error_message);
+                               &broker);
         if (c.error_code == KAFKA_NONE) {
                 struct wire_str host = wire_str(arena_strndup(&r->arena, broker.host, strlen(broker.host)));
 

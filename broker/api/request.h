@@ -82,8 +82,7 @@ struct api {
         struct list control_queue; /* struct api_request; control loop only */
         bool control_busy, control_running, control_paused;
         struct api_commander commander; /* control loop only */
-        struct slog_gate refusals, freed, slow, failed_logins, denials, throttles, dir_moves, deferrals,
-                too_early;
+        struct slog_gate refusals, freed, slow, failed_logins, denials, throttles, dir_moves, too_early;
         struct attempts attempts; /* [any thread] for remedy/, as is all up to the lock */
         _Atomic int64_t strays_until_ms;
         struct relay *relay;

@@ -198,7 +198,7 @@ static int identify_by_certificate(struct api *a, struct api_session *s, struct 
         r = identify(a, s, user);
         if (r < 0 || !subject->legacy_name || strcmp(user, subject->name) != 0)
                 return r;
-        /* ACLs and super.users that were written for an earlier release must keep their effect. That release
+        /* ACLs and super.users that were written for format version 2 must keep their effect. That version
          * had no rules, so a name that a rule has changed gets no alias. */
         s->identity.alias = wire_str(principal_of(subject->legacy_name));
         if (!s->identity.alias.data)

@@ -55,11 +55,11 @@ static json_t *owner_to_json(const struct backup_owner *owner)
 
 int backup_format(const struct backup *b, struct buf *out)
 {
-        json_auto_t *o = json_pack("{s:i, s:I, s:I, s:I, s:i, s:i, s:I, s:I, s:O}", "version", 1, "serial",
-                                   (json_int_t)b->serial, "read_ms", (json_int_t)b->read_ms, "changed_ms",
-                                   (json_int_t)b->changed_ms, "controller_epoch", b->controller_epoch,
-                                   "leader_epoch", b->leader_epoch, "producer_id", (json_int_t)b->producer_id,
-                                   "recovery_id", (json_int_t)b->recovery_id, "znodes", b->znodes);
+        json_auto_t *o = json_pack("{s:i, s:I, s:i, s:i, s:i, s:i, s:I, s:I, s:O}", "version", 1, "serial",
+                                   (json_int_t)b->serial, "read_ms", 0, "changed_ms", 0, "controller_epoch",
+                                   b->controller_epoch, "leader_epoch", b->leader_epoch, "producer_id",
+                                   (json_int_t)b->producer_id, "recovery_id", (json_int_t)b->recovery_id,
+                                   "znodes", b->znodes);
         cleanup_with(freep) char *body = NULL;
         char header[HEADER_BYTES + 1];
 
@@ -121,8 +121,6 @@ int backup_parse(const char *text, size_t len, struct backup *ret)
         if (get_count(o, "version", INT64_MAX, &valid) > 1)
                 return -EPROTONOSUPPORT;
         b.serial = get_count(o, "serial", INT64_MAX / 2, &valid);
-        b.read_ms = get_count(o, "read_ms", INT64_MAX, &valid);
-        b.changed_ms = get_count(o, "changed_ms", INT64_MAX, &valid);
         b.controller_epoch = (int32_t)get_count(o, "controller_epoch", ZNODE_MAX_EPOCH, &valid);
         b.leader_epoch = (int32_t)get_count(o, "leader_epoch", ZNODE_MAX_EPOCH, &valid);
         b.producer_id = get_count(o, "producer_id", INT64_MAX / 2, &valid);
@@ -207,7 +205,7 @@ void backup_marks_parse(const char *text, size_t len, struct backup_marks *m)
         m->was_chosen = json_get_flag(o, "chosen");
         m->recovery_id = MAX(MIN(json_get_int(o, "id", 0), INT64_MAX / 2), INT64_C(0));
         json_decref(m->digests);
-        /* Release 0.3 names only the backup that it uses, and does so before it has written it. */
+        /* Format version 3 names only the backup that was used, even before the recovery has written it. */
         if (json_is_array(digests))
                 m->digests = json_incref(digests);
         else

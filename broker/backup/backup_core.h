@@ -2,8 +2,8 @@
  * Pure.
  *
  * The file is the CRC-32C of the rest in eight hexadecimal digits, a newline, and one JSON object with
- * "version": 1 and the members of struct backup. Release 0.3 wrote none of `lineage`, `deleting` and
- * `retired`, and ignores them. Releases up to 0.4 do the same with `owner`.
+ * "version": 1 and the members of struct backup. `lineage`, `deleting`, `retired` and `owner` are optional.
+ * "read_ms" and "changed_ms" are zero: nothing uses them, but release 0.8 rejects a file without them.
  *
  * Before a broker writes a backup, it stores the backup's serial number in ZooKeeper. So a ZooKeeper with a
  * lower number has lost writes. Transaction IDs would not show that: they catch up after a restore. So does
@@ -21,11 +21,9 @@
 /* A backup may lack the last elections, and clients reject a leader epoch below one that they have seen. */
 #define BACKUP_EPOCH_MARGIN 1000
 
-/* Zeroed: there is none. The times are ZooKeeper's, and only release 0.3 decides by them. */
+/* Zeroed: there is none. */
 struct backup {
         int64_t serial;
-        int64_t read_ms;    /* it has every change before this time */
-        int64_t changed_ms; /* `read_ms` of this broker's first backup with these znodes */
         int32_t controller_epoch, leader_epoch; /* the highest that the broker has seen */
         int64_t producer_id;                    /* the same */
         int64_t recovery_id;                    /* the same */

@@ -176,11 +176,9 @@ static int put_if_unchanged(struct zk_admin *z, const char *path, const char *da
         return r == -EEXIST ? -ESTALE : r;
 }
 
-int backup_write_serial(struct zk_admin *z, int32_t broker, int64_t judged, int64_t serial, int64_t *ret_ms)
+int backup_write_serial(struct zk_admin *z, int32_t broker, int64_t judged, int64_t serial)
 {
-        cleanup_with(arena_donep) struct arena a = {0};
         char path[ZNODE_PATH_SIZE], text[24];
-        struct zk_value v = {0};
         int32_t version = -1;
         int64_t present = 0;
         int r = read_serial(z, broker, &present, &version);
@@ -192,10 +190,7 @@ int backup_write_serial(struct zk_admin *z, int32_t broker, int64_t judged, int6
                 return -ESTALE;
         (void)snprintf(path, sizeof(path), ZNODE_SERIAL, broker);
         (void)snprintf(text, sizeof(text), "%" PRId64, serial);
-        r = put_if_unchanged(z, path, text, version) ?: zk_admin_get(z, path, &a, &v);
-        if (r == 0)
-                *ret_ms = v.changed_ms;
-        return r;
+        return put_if_unchanged(z, path, text, version);
 }
 
 int backup_write_lineage(struct zk_admin *z, const struct backup_marks *m)

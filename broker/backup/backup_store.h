@@ -1,10 +1,10 @@
 /* Reads and writes what backup_core.h decides from. Every function blocks.
  *
  *   /stepdown/backups/ID   the serial number of that broker's backup, in decimal
- *   /stepdown/lineage      {"version": 1, "head", "change", "digest", "writers"}: struct lineage.
- * Releases up to 0.4 ignore and drop its member "recent".
- *   /stepdown/recovery     {"version": 1, "complete", "id", "digests", "chosen"}: struct backup_marks.
- * Brokers of release 0.3 read "read_ms" and "digest" instead of "digests".
+ *   /stepdown/lineage      {"version": 1, "head", "change", "digest", "writers"}: struct lineage. Its member
+ *                          "recent" is optional.
+ *   /stepdown/recovery     {"version": 1, "complete", "id", "digests", "chosen"}: struct backup_marks. Format
+ *                          version 3 has one "digest" instead of "digests".
  *
  * The errors are those of zk_admin.h, unless stated. */
 #pragma once
@@ -33,9 +33,8 @@ int backup_read_serial(struct zk_admin *z, int32_t broker, int64_t *ret) must_ch
 
 /* Creates or replaces a znode. */
 int backup_put(struct zk_admin *z, const char *path, const char *data) must_check;
-/* *@ret_ms: ZooKeeper's time of the write. -ESTALE: ZooKeeper's number is no longer @judged. */
-int backup_write_serial(struct zk_admin *z, int32_t broker, int64_t judged, int64_t serial, int64_t *ret_ms)
-        must_check;
+/* -ESTALE: ZooKeeper's number is no longer @judged. */
+int backup_write_serial(struct zk_admin *z, int32_t broker, int64_t judged, int64_t serial) must_check;
 /* Writes `lineage` and `recent`. -ESTALE: another client has done so since `lineage_version`. */
 int backup_write_lineage(struct zk_admin *z, const struct backup_marks *m) must_check;
 /* Puts the counter above every producer ID that may have been issued, even by a clock that was ahead. */

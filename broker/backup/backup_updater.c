@@ -146,10 +146,10 @@ static int judge(struct backup_updater *k, struct reading *z, struct backup_upda
 
 /* The serial number also rises when only partition states have changed, so that the broker notices a restore
  * that brings back old ISRs. */
-static int raise_serial(struct backup_updater *k, const struct reading *z, int64_t *ret_ms)
+static int raise_serial(struct backup_updater *k, const struct reading *z)
 {
         int64_t serial = MAX(z->serial, k->last.serial) + 1;
-        int r = backup_write_serial(k->admin, k->o.broker_id, z->serial, serial, ret_ms);
+        int r = backup_write_serial(k->admin, k->o.broker_id, z->serial, serial);
 
         if (r == 0)
                 k->last.serial = serial;
@@ -173,7 +173,6 @@ static int record_start(struct backup_updater *k, struct reading *z)
 {
         bool is_displaced =
                 backup_is_displaced(&k->last, &z->marks) || backup_is_displaced(&k->rival, &z->marks);
-        int64_t written_ms;
         int r = lineage_extend(&z->marks.lineage, k->writer) ?: backup_write_lineage(k->admin, &z->marks);
 
         if (r == -ENOENT && !k->last.znodes) /* a new cluster, whose chroot the registration creates */
@@ -181,7 +180,7 @@ static int record_start(struct backup_updater *k, struct reading *z)
         if (r == 0 && is_displaced)
                 keep_displaced(k);
         if (r == 0 && k->last.znodes)
-                r = raise_serial(k, z, &written_ms);
+                r = raise_serial(k, z);
         if (r < 0)
                 return r;
         if (k->last.znodes && k->last.recovery_id != z->marks.recovery_id)
@@ -380,15 +379,12 @@ static int record_content(struct backup_updater *k, struct backup_marks *marks, 
         return 0;
 }
 
-static int take_content(struct backup_updater *k, struct backup *read, int64_t read_ms)
+static int take_content(struct backup_updater *k, struct backup *read)
 {
         int r = leftover_note_retired(&k->last, k->o.broker_id, read->znodes);
 
         if (r < 0)
                 return r;
-        k->last.read_ms = MAX(read_ms, INT64_C(0));
-        if (!json_equal(read->znodes, k->last.znodes))
-                k->last.changed_ms = k->last.read_ms;
         json_decref(k->last.znodes);
         json_decref(k->last.deleting);
         k->last.znodes = TAKE_PTR(read->znodes);
@@ -397,7 +393,7 @@ static int take_content(struct backup_updater *k, struct backup *read, int64_t r
 }
 
 /* The content and the lineage of a backup change together. */
-static int renew(struct backup_updater *k, struct reading *z, int64_t began_ms)
+static int renew(struct backup_updater *k, struct reading *z)
 {
         cleanup_with(backup_done) struct backup read = {0};
         bool is_reassigning = forget_reassignments(k, NULL);
@@ -406,7 +402,6 @@ static int renew(struct backup_updater *k, struct reading *z, int64_t began_ms)
                         !lineage_records(&z->marks.lineage, k->last.lineage.digest);
         int r = is_stale ? read_content(k, &z->marks, &read) ?: record_content(k, &z->marks, &read) : 0;
         bool is_overtaken = r == -ESTALE;
-        int64_t written_ms = 0;
 
         if (is_overtaken) {
                 k->znodes_stale = true;
@@ -415,9 +410,9 @@ static int renew(struct backup_updater *k, struct reading *z, int64_t began_ms)
                         return 0;
                 r = 0;
         }
-        r = r ?: backup_read_counters(k->admin, &k->last) ?: raise_serial(k, z, &written_ms);
+        r = r ?: backup_read_counters(k->admin, &k->last) ?: raise_serial(k, z);
         if (r == 0 && is_stale && !is_overtaken)
-                r = take_content(k, &read, written_ms - (clock_mono_ms() - began_ms));
+                r = take_content(k, &read);
         if (r < 0)
                 return r;
         if (!is_overtaken)
@@ -429,7 +424,7 @@ static int renew(struct backup_updater *k, struct reading *z, int64_t began_ms)
 }
 
 /* A restored ZooKeeper that still knows the broker's session accepts it again, so every pass checks first. */
-static int run_pass(struct backup_updater *k, int64_t began_ms)
+static int run_pass(struct backup_updater *k)
 {
         cleanup_with(freep) struct message *m = calloc(1, sizeof(*m));
         cleanup_with(reading_done) struct reading z = {0};
@@ -438,7 +433,7 @@ static int run_pass(struct backup_updater *k, int64_t began_ms)
         if (r < 0)
                 return r;
         if (m->result.finding == BACKUP_UPDATER_CURRENT)
-                return renew(k, &z, began_ms);
+                return renew(k, &z);
         m->backup_updater = k;
         post(TAKE_PTR(m), k->o.loop, deliver);
         return 0;
@@ -454,7 +449,7 @@ static int on_timer(struct loop *l, void *userdata)
         k->due = false;
         if (!k->running || !k->registered || !zk_is_connected(k->o.zk))
                 return 0;
-        r = run_pass(k, began_ms);
+        r = run_pass(k);
         pause_ms = MAX((clock_mono_ms() - began_ms) * PAUSE_FACTOR, (int64_t)PAUSE_MIN_MS);
         k->pause_until_ms = clock_mono_ms() + (r < 0 ? RETRY_MS : MIN(pause_ms, (int64_t)PAUSE_MAX_MS));
         if (r < 0 && !k->failing && zk_is_connected(k->o.zk))

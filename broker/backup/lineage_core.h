@@ -22,7 +22,7 @@ struct lineage_step {
         int64_t number; /* 0: there is none */
 };
 
-/* Zeroed: unknown, as in the backups of release 0.3. */
+/* Zeroed: unknown, as in the backups of format version 3. */
 struct lineage {
         json_t *writers;            /* writer -> the number of its last step; never changed in place */
         struct lineage_step head;   /* the last step */

@@ -9,7 +9,7 @@
 
 struct backup_owner {
         int32_t broker_id;
-        char cluster_id[128]; /* "": the owner is unknown, as in the backups of releases up to 0.4 */
+        char cluster_id[128]; /* "": the owner is unknown, as in the backups of format versions 3 and 4 */
 };
 
 struct backup_finder {

@@ -12,8 +12,8 @@ enum stop_intent {
 };
 
 /* Near a drain's deadline, the controller forces moves that lose records, unless the caller may decline the
- * stop. Release 0.7 and earlier ones do not know of such callers. In a request and in ZooKeeper, the deadline
- * of one is therefore written this much later, by which time it has withdrawn its drain. */
+ * stop. In a request and in ZooKeeper, the deadline of such a caller is written this much later, and readers
+ * subtract it again. */
 #define STOP_WITHDRAWAL_MS 60000
 
 const char *stop_intent_name(enum stop_intent intent);

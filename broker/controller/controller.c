@@ -90,7 +90,6 @@ static int on_tick(struct loop *l, void *userdata)
         struct controller *c = userdata;
 
         (void)l;
-        health_watch_controller(c);
         if (!ctl_is_active(c))
                 return 0;
         atomic_store(&c->queue_length, (int64_t)(c->writer.urgent.count + c->writer.normal.count));

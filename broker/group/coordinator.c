@@ -134,17 +134,12 @@ static void list_groups(struct group_coordinator *c, struct group_call *call)
         }
 }
 
-/* While the topic is deferred nothing can have been committed. Consumers with a group ID and assign() then
- * work as they do with the older brokers: they fetch no offset, and their commits fail without a retry. */
-static int16_t error_without_host(struct group_coordinator *c, int32_t n_partitions, int16_t key)
+static int16_t error_without_host(struct group_coordinator *c, int32_t n_partitions)
 {
-        if (n_partitions > 0)
-                return KAFKA_NOT_COORDINATOR;
-        if (metadata_cache_partition_count(c->metadata, wire_str(OFFSETS_TOPIC)) > 0)
-                return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-        if (n_partitions == PARTITIONS_UNKNOWN)
-                return KAFKA_NOT_COORDINATOR;
-        return key == KEY_OFFSET_FETCH ? KAFKA_NONE : KAFKA_INVALID_REQUEST;
+        bool awaits_count = n_partitions == PARTITIONS_UNKNOWN &&
+                            metadata_cache_partition_count(c->metadata, wire_str(OFFSETS_TOPIC)) > 0;
+
+        return awaits_count ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_NOT_COORDINATOR;
 }
 
 static void route(struct group_coordinator *c, struct group_part *p)
@@ -156,7 +151,7 @@ static void route(struct group_coordinator *c, struct group_part *p)
         if (h && !p->call->failed)
                 internal_host_submit(h, &p->wait);
         else
-                group_part_finish(p, error_without_host(c, n, p->call->key));
+                group_part_finish(p, error_without_host(c, n));
 }
 
 static void on_request(void *userdata)

@@ -12,8 +12,8 @@ struct codec_stream {
         struct cursor in;
         struct buf *out;
         /* 0 for a producer's batch. For a batch from a log, its number of records, and @out starts empty.
-         * Stepdown 0.6 stored whatever had all records in a first frame that the C library reads, so a batch
-         * from a log is read in that way too. */
+         * Format version 6 stored whatever had all records in a first frame that the C library reads, so a
+         * batch from a log is read in that way too. */
         int32_t n_stored;
 };
 

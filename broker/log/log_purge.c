@@ -89,7 +89,8 @@ int log_load_purge(struct partition_log *l, int64_t hw)
                 return 0;
         if (r == 0) /* a repair may have restored old values after the cleaner checkpoint was written */
                 atomic_store(&l->recompact_offset, values[STORED_COMPACTED]);
-        /* Apache Kafka or an older release may have purged anything that was committed. */
+        /* Apache Kafka, or whatever stored the log without this file, may have purged anything that was
+         * committed. */
         l->purge.offset = MAX(l->purge.offset, hw);
         l->purge.offset = MAX(l->purge.offset, compacted);
         r = draw_id(&l->purge);

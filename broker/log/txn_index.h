@@ -3,8 +3,8 @@
  *   version i16 = 0, producer ID i64, first offset i64, offset of the marker i64, last stable offset i64
  *
  * Entries are ordered by the marker's offset. An index is trusted only if it is at least as new as its log
- * file, so Stepdown also writes empty ones. That tells its own complete indexes from those that a release
- * without transactions has left behind the log.
+ * file, so Stepdown also writes empty ones. That tells its own complete indexes from those that
+ * format version 1, which has no transactions, has left behind the log.
  *
  * Kafka's format has no checksum. An index with entries therefore has a `.txnsum` (log/checked_file.h) with
  * their number and CRC-32C. Loading checks the whole file, and every read checks the blocks that it uses.

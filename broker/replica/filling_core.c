@@ -1,6 +1,6 @@
 #include "replica/filling_core.h"
 
-/* Apache Kafka and Stepdown 0.4 report no backlog, and may send nothing after an ambiguous request. */
+/* Apache Kafka reports no backlog, and may send nothing after an ambiguous request. */
 #define UNREPORTED_WAIT_MS 10000
 
 static bool is_last_by_size(const struct filling *f, int64_t n_partitions)

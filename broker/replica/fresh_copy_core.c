@@ -3,7 +3,9 @@
 
 enum copy_verdict copy_decide_fetch(const struct copied_log *log, const struct source_report *leader)
 {
-        /* Apache Kafka and older releases do not report their purges, and replication must work with them. */
+        /* A Stepdown leader omits the report only if it has purged nothing and does not compact. This log's
+         * own cleanup.policy cannot contradict that, because the brokers' defaults may differ. Apache Kafka
+         * never reports, and replication must work with it. */
         if (!leader->present)
                 return COPY_APPEND;
         /* This log had every marker and tombstone before the leader purged it. */

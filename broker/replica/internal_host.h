@@ -42,8 +42,7 @@ struct internal_host_ops {
         void (*replicated)(struct internal_host *h, int64_t high_watermark);
 };
 
-#define PARTITIONS_UNKNOWN  0
-#define PARTITIONS_DEFERRED (-1) /* the topic does not exist, and some broker could not serve it */
+#define PARTITIONS_UNKNOWN 0
 
 struct internal_hosts {
         const struct internal_host_ops *ops;

@@ -20,9 +20,6 @@
 #define REQUEST_TIMEOUT_MS 10000
 #define RESOURCE_TOPIC     2
 
-/* A broker that advertises this API can take part. */
-static const int16_t required_apis[N_INTERNAL_TOPICS] = {KEY_SYNC_GROUP, KEY_WRITE_TXN_MARKERS};
-
 struct coordinator_topic {
         struct server *server;
         enum internal_topic which;
@@ -40,9 +37,9 @@ struct coordinator_topic {
         struct uuid id; /* of the topic whose partition count the coordinator has */
         bool reading;
 
-        /* A round of ApiVersions requests precedes the creation. */
+        /* A round of ApiVersions requests precedes the creation, because a dead broker stays registered. */
         struct peers peers;
-        int32_t n_asked, n_waiting, n_capable, n_outdated;
+        int32_t n_asked, n_waiting, n_responded;
         int32_t trial_factor; /* of a creation in flight that counts on offline brokers; 0: none */
 };
 
@@ -122,7 +119,6 @@ static void create(struct coordinator_topic *t, int32_t factor)
         };
         const struct create_topics_request req = {.topics = {&topic, 1}, .timeout_ms = REQUEST_TIMEOUT_MS};
 
-        *partition_count(t) = PARTITIONS_UNKNOWN;
         if (factor <= t->n_asked)
                 server_auto_create(&req, t->server);
         else if (controller_link_request(t->server->link, wire_api_find(KEY_CREATE_TOPICS), 7, &req,
@@ -139,41 +135,24 @@ static int32_t first_factor(const struct coordinator_topic *t)
         return MIN(t->config->replication_factor, t->n_asked < min_isr ? t->n_asked : INT32_MAX);
 }
 
-/* Once the topic exists, a broker without a coordinator stops serving consumers that use assign(), and one
- * without markers would leave transactions open for ever. */
-static void defer(struct coordinator_topic *t)
-{
-        if (*partition_count(t) != PARTITIONS_DEFERRED && t->which == INTERNAL_OFFSETS)
-                slog_notice("groups-deferred",
-                            "consumer groups become available when all brokers are upgraded",
-                            SL_INT("outdated_brokers", t->n_outdated));
-        *partition_count(t) = PARTITIONS_DEFERRED;
-}
-
 static void on_versions(int r, const void *response, struct arena *arena, void *userdata)
 {
-        const struct api_versions_response *res = response;
         struct coordinator_topic *t = userdata;
-        bool capable = false;
 
+        (void)response;
         (void)arena;
-        for (int32_t i = 0; r == 0 && i < res->api_keys.n; i++)
-                capable |= res->api_keys.items[i].api_key == required_apis[t->which];
-        t->n_capable += capable;
-        t->n_outdated += r == 0 && !capable;
+        t->n_responded += r == 0;
         if (--t->n_waiting > 0 || t->server->state >= SERVER_STOPPING)
                 return;
         retry_later(t);
-        if (!exists(t) && t->n_capable == t->n_asked)
+        if (!exists(t) && t->n_responded == t->n_asked)
                 create(t, first_factor(t));
-        else if (!exists(t) && t->n_outdated > 0)
-                defer(t);
 }
 
 static void ask_versions(struct coordinator_topic *t, const struct metadata_response *m)
 {
         t->n_asked = m->brokers.n;
-        t->n_capable = t->n_outdated = 0;
+        t->n_responded = 0;
         for (int32_t i = 0; i < m->brokers.n; i++)
                 t->n_waiting += peers_request(&t->peers, m->brokers.items[i].node_id, KEY_API_VERSIONS, 0,
                                               &(struct api_versions_request){0}, on_versions, t) == 0;

@@ -27,7 +27,7 @@ static int prepare_login(const struct broker_config *c, struct reason *why)
         return login_configure(&s, why);
 }
 
-/* Earlier releases applied the broker-wide value to SASL_SSL listeners, so an operator may rely on it. */
+/* An operator may expect the broker-wide value to apply to SASL_SSL listeners too. */
 static void warn_of_client_auth(const struct broker_config *c, const struct named_listener *n)
 {
         const char *value = c->security.tls.client_auth;

@@ -215,7 +215,7 @@ static void note_records_at_risk(struct server *s, const struct controlled_shutd
         bool uncounted = res->remaining_partitions.n > 0 ||
                          (leaders_left(s) > 0 && !last_records_are_counted(s->replicas));
 
-        /* A new controller of 0.3 counts from zero, which must not erase what its predecessor forced. */
+        /* Apache Kafka's controller reports zero, which must not erase what its predecessor forced. */
         if (res->forced_moves < s->handover.evidence.forced_moves)
                 return;
         s->handover.evidence.forced_moves = res->forced_moves;
@@ -230,7 +230,7 @@ static void note_ruling(struct server *s, const struct controlled_shutdown_respo
 
         if (res->error_code != KAFKA_NONE && !lacks_turn)
                 return;
-        /* An older controller names no gap, but counts the partitions that need this broker. */
+        /* Apache Kafka's controller names no gap, and ours names none if it could not check the stop. */
         *ruling = (struct ruling){.decision = lacks_turn ? RULING_WAIT : RULING_GO,
                                   .gap = res->isr_needed > 0 ? GAP_UNSAFE : GAP_NONE};
         if (res->gap.len > 0) {

@@ -19,7 +19,7 @@ enum wait_exit {
         EXIT_OUTSIDE_CLUSTER,
         /* A restart would repair the node. */
         EXIT_ISOLATED,
-        EXIT_NOT_SERVING, /* only in the reports of earlier releases */
+        EXIT_NOT_SERVING, /* only in stored records */
         EXIT_CYCLE,
         EXIT_EXPIRED,
         /* The stop is safe, and lacks only the drain slot. */

@@ -23,7 +23,6 @@ static void note_sighting(struct stop_proof *p, struct proof_sighting seen)
         if (seen.count > p->baseline)
                 p->abandoned = worse(p->abandoned, seen.count - p->baseline);
         p->has_begun = true;
-        p->is_counted = seen.count != PROOF_UNKNOWN;
         p->process_ms = seen.process_ms;
         p->epoch = seen.epoch;
         p->leads = seen.leads;
@@ -92,10 +91,9 @@ json_t *proof_to_json(const struct stop_proof *p)
 {
         if (!p->has_begun)
                 return json_null();
-        return json_pack("{s:I, s:I, s:I, s:I, s:I, s:b, s:b}", "process_ms", (json_int_t)p->process_ms,
-                         "epoch", (json_int_t)p->epoch, "baseline", (json_int_t)p->baseline, "abandoned",
-                         (json_int_t)p->abandoned, "exposed", (json_int_t)p->exposed, "counted",
-                         p->is_counted, "leads", p->leads);
+        return json_pack("{s:I, s:I, s:I, s:I, s:I, s:b}", "process_ms", (json_int_t)p->process_ms, "epoch",
+                         (json_int_t)p->epoch, "baseline", (json_int_t)p->baseline, "abandoned",
+                         (json_int_t)p->abandoned, "exposed", (json_int_t)p->exposed, "leads", p->leads);
 }
 
 struct stop_proof proof_from_json(const json_t *parent)
@@ -111,6 +109,5 @@ struct stop_proof proof_from_json(const json_t *parent)
                 .abandoned = MAX(json_get_int(o, "abandoned", PROOF_UNKNOWN), (int64_t)PROOF_UNKNOWN),
                 .exposed = json_get_int(o, "exposed", 0),
                 .has_begun = true,
-                .is_counted = json_get_flag(o, "counted"),
                 .leads = json_get_flag(o, "leads")};
 }

@@ -20,13 +20,12 @@ struct stop_proof {
         int64_t abandoned;  /* records abandoned during the stop, or PROOF_UNKNOWN */
         int64_t exposed;    /* Kafka: its leaders when their followers were last found behind; else 0 */
         bool has_begun;
-        bool is_counted; /* the broker counts abandoned records */
-        bool leads;      /* when it was last seen, it led partitions or may have */
+        bool leads; /* when it was last seen, it led partitions or may have */
 };
 
 struct proof_sighting {
         int64_t process_ms, epoch;
-        int64_t count; /* PROOF_UNKNOWN: release 0.5 or earlier, or another kind of broker */
+        int64_t count; /* PROOF_UNKNOWN: another kind of broker */
         bool leads;
 };
 

@@ -47,7 +47,7 @@ struct late_facts {
 /* Adds the gaps of @facts to @ruling. */
 struct ruling ruling_amend(struct ruling ruling, struct late_facts facts);
 /* The ruling behind a refusal whose error code says that the stop waits @for_slot, or else until it is safe.
- * An earlier controller has @reported none, and a later one rules without the request's `replace`. */
+ * The controller may have @reported none, and it rules without the request's `replace`. */
 struct ruling ruling_of_refusal(struct ruling reported, bool for_slot);
 /* The member `safe` of a check: nothing but its turn keeps the broker from stopping. */
 bool stop_is_harmless(const struct stop_facts *facts);

@@ -196,7 +196,7 @@ static int read_names(gnutls_x509_crt_t certificate, struct tls_subject *s)
         r = gnutls_x509_crt_get_dn3(certificate, &legacy, 0);
         if (r == GNUTLS_E_MEMORY_ERROR)
                 return -ENOMEM; /* without the legacy name, a Deny ACL could be skipped */
-        /* Earlier releases rejected a subject that GnuTLS cannot print, so no ACL was written for it. */
+        /* A subject that GnuTLS cannot print was never a principal, so no ACL was written for it. */
         if (r < 0 || !legacy.data || strlen((char *)legacy.data) != legacy.size ||
             strcmp((char *)legacy.data, s->name) == 0)
                 return 0;

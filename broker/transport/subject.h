@@ -8,7 +8,7 @@
 
 struct tls_subject {
         char *name; /* "" for a certificate that has only alternative names */
-        /* GnuTLS's spelling, which was the principal up to commit 45a997c; NULL if it is the same. */
+        /* GnuTLS's spelling, which stored ACLs of format version 2 use; NULL if it is the same. */
         char *legacy_name;
 };
 

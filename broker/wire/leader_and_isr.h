@@ -86,7 +86,7 @@ struct leader_and_isr_response {
         WIRE_ARRAY(struct leader_and_isr_response_partition_error) partition_errors; /* v0-4 */
         WIRE_ARRAY(struct leader_and_isr_response_topic) topics;                     /* v5+ */
         bool coordinators_loading; /* Stepdown's tagged field, v4+ */
-        bool transfers; /* likewise: this broker reports on the transfers that are announced to it */
+        bool transfers; /* likewise: without it, a controller of release 0.8 takes the broker for Kafka */
 };
 
 extern const struct wire_struct log_report_wire;

@@ -1,5 +1,5 @@
 /* What a replica reports about its log to another one that copies from it. It is a tagged field of the Fetch
- * response, which Apache Kafka and older Stepdown brokers skip and never send. Consumers do not get it. */
+ * response, which Apache Kafka skips and never sends. Consumers do not get it. */
 #pragma once
 
 #include <stdbool.h>

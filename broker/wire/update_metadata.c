@@ -16,12 +16,12 @@ static const struct wire_field update_metadata_request_partition_state_fields[] 
 const struct wire_struct update_metadata_request_partition_state_wire =
         STRUCT_TABLE(update_metadata_request_partition_state);
 
+/* Tag 7300 is not free: release 0.8 sends a boolean in it. */
 static const struct wire_field update_metadata_request_topic_state_fields[] = {
         FIELD(update_metadata_request_topic_state, topic_name, STRING, 5, LAST),
         FIELD(update_metadata_request_topic_state, topic_id, UUID, 7, LAST, IGNORABLE),
         ARRAY_OF(update_metadata_request_topic_state, partition_states,
                  update_metadata_request_partition_state, 5, LAST),
-        FIELD(update_metadata_request_topic_state, keeps_strays, BOOL, 6, LAST, TAG(7300), IGNORABLE),
 };
 const struct wire_struct update_metadata_request_topic_state_wire =
         STRUCT_TABLE(update_metadata_request_topic_state);

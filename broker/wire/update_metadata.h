@@ -28,8 +28,6 @@ struct update_metadata_request_topic_state {
         struct wire_str topic_name;                                                  /* v5+ */
         struct uuid topic_id;                                                        /* v7+ */
         WIRE_ARRAY(struct update_metadata_request_partition_state) partition_states; /* v5+ */
-        /* Stepdown's tagged field, v6+, for release 0.6, which otherwise deletes its unassigned logs. */
-        bool keeps_strays;
 };
 
 struct update_metadata_request_endpoint {

@@ -59,7 +59,7 @@ struct znode_broker {
         size_t n_endpoints;
         char *rack;           /* NULL: none */
         char *admin_endpoint; /* "http://host:port", or https; our own key, NULL on a Kafka broker */
-        /* Our own key: the broker's default for topics. 0 on brokers that send no log reports. */
+        /* Our own key: the broker's default for topics; 0 on a Kafka broker. */
         int32_t min_insync_replicas;
         /* Our own keys, of a process that has registered before; otherwise 0. Its first broker epoch, and the
          * latest one in which it lost a leadership whose successor lacked records. */
@@ -69,6 +69,11 @@ struct znode_broker {
 int znode_broker_encode(const struct znode_broker *b, struct buf *out) must_check;
 int znode_broker_decode(const char *s, size_t len, struct znode_broker *ret) must_check;
 void znode_broker_done(struct znode_broker *b);
+/* Only Apache Kafka is excused from Stepdown's reports. */
+static inline bool znode_broker_is_kafka(const struct znode_broker *b)
+{
+        return !b->admin_endpoint;
+}
 /* The endpoint of that listener name, else the first; NULL when there is none at all. */
 const struct znode_endpoint *znode_broker_endpoint(const struct znode_broker *b, const char *listener);
 

@@ -110,6 +110,8 @@ int znode_broker_encode(const struct znode_broker *b, struct buf *out)
                 r = put_optional(out, "rack", b->rack);
         if (r >= 0)
                 r = put_optional(out, "admin_endpoint", b->admin_endpoint);
+        if (r >= 0 && !znode_broker_is_kafka(b))
+                r = put_optional(out, "release", STEPDOWN_VERSION);
         if (r >= 0 && b->min_insync_replicas > 0)
                 r = buf_printf(out, ",\"min_insync_replicas\":%d", (int)b->min_insync_replicas);
         if (r >= 0 && b->first_epoch > 0)

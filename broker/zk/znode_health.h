@@ -4,7 +4,7 @@
  *    "unreachable":[1,3],"acknowledged":[]}
  *
  * A broker replaces its znode by deleting and creating it in one multi, so a watch on the parent's children
- * sees every change. Apache Kafka and older brokers neither write nor read it. */
+ * sees every change. Apache Kafka neither writes nor reads it. */
 #pragma once
 
 #include "base/buf.h"

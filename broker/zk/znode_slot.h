@@ -6,21 +6,19 @@
  *    "waiting":[{"broker":2,"epoch":43,"since_ms":…,"asked_ago_ms":…}],
  *    "ended":[{"drain_id":"…","broker":3,"epoch":41,"how":"returned","at_ms":…,"note":"…"}]}
  *
- * Holders and waiters also have "intent", unless it is "stop". "leadership_due" lists broker IDs; an older
- * controller omits it, and every broker in "holders" and "ended" is then taken as due.
+ * Holders and waiters also have "intent", unless it is "stop". "leadership_due" lists broker IDs; without it,
+ * every broker in "holders" and "ended" is taken as due.
  *
  * A holder has "rack" if others of that rack may join it, and "concurrent" if it has joined others after a
- * check of all of them. An older controller drops both, and admits no broker until every holder is back.
- * It also drops "host", the advertised address by which the other brokers of a host recognize a holder that
- * is down, and "forced_moves" and "records_at_risk", which a holder has once a move was forced.
+ * check of all of them. Its "host" is the advertised address by which the other brokers of a host recognize
+ * it while it is down. It has "forced_moves" and "records_at_risk" once a move was forced.
  *
  * A holder that went down while it was draining has "suspended". A shutdown has "shutdown_epoch", and earlier
- * holders have "before_shutdown". An older controller drops all three.
+ * holders have "before_shutdown". A stored slot may lack any of these members.
  *
- * A holder with "may_decline" has a "deadline_ms" that is STOP_WITHDRAWAL_MS late, for older controllers.
+ * A holder with "may_decline" has a "deadline_ms" that is STOP_WITHDRAWAL_MS late.
  *
- * "failures" is omitted if empty: [{"broker":2,"count":1,"at_ms":…,"delays_return":true}]. An older
- * controller drops it, and returns leadership as after a drain.
+ * "failures" is omitted if empty: [{"broker":2,"count":1,"at_ms":…,"delays_return":true}].
  *
  * Valid is an object of version 1 whose texts fit; what is missing is empty. The znode is persistent and
  * written whole, in a multi with the check of /controller_epoch and its own version. Times are wall clock,

@@ -31,16 +31,23 @@ struct stop_evidence drain_evidence(enum drain_phase state, enum drain_why why, 
                                   .obstacle = obstacles[why],
                                   .proof = *proof,
                                   .leaders = remaining};
-        bool is_granted = e.ending == ENDING_COMPLETED || e.ending == ENDING_SHUTDOWN;
         bool was_never_seen = !proof->has_begun && ruling.decision == RULING_NONE;
 
-        /* Earlier releases name no ruling, but they too reach these verdicts only by the cluster's grant. */
-        if (is_granted && ruling.decision == RULING_NONE)
-                e.ruling.decision = RULING_GO;
         /* The process had exited before its stop began. */
         if (e.ending == ENDING_DIED && was_never_seen)
                 e.ending = ENDING_OFFLINE;
         return e;
+}
+
+struct ruling drain_ruling_of_record(enum drain_phase verdict, struct ruling stored)
+{
+        bool is_granted = endings[verdict] == ENDING_COMPLETED || endings[verdict] == ENDING_SHUTDOWN;
+
+        /* A stored record may name no ruling, but its writer reached such a verdict only by a grant, and has
+         * recorded any gap. */
+        if (is_granted && stored.decision == RULING_NONE)
+                stored.decision = RULING_GO;
+        return stored;
 }
 
 struct stop_evidence drain_evidence_of_record(const json_t *record)
@@ -51,7 +58,8 @@ struct stop_evidence drain_evidence_of_record(const json_t *record)
 
         /* The writer has already added its proof and its counts to the gap. */
         if (drain_phase_parse(json_get_text(record, "verdict"), &verdict) == 0)
-                e = drain_evidence(verdict, DRAIN_WHY_NONE, ruling, &(struct stop_proof){0}, DRAIN_UNKNOWN);
+                e = drain_evidence(verdict, DRAIN_WHY_NONE, drain_ruling_of_record(verdict, ruling),
+                                   &(struct stop_proof){0}, DRAIN_UNKNOWN);
         e.recorded = ruling.gap;
         return e;
 }

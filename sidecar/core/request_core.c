@@ -88,6 +88,7 @@ const char *stop_request_from_json(const json_t *o, struct stop_request *ret)
                                  .force = json_get_flag(o, "force"),
                                  .cluster_stop = json_get_flag(o, "cluster_shutdown"),
                                  .before_stop = json_get_flag(o, "before_stop"),
+                                 .local_stop = json_get_flag(o, "local_stop"),
                                  .unattended = json_get_flag(o, "unattended"),
                                  .main_pid = json_get_int(o, "main_pid", 0)};
         struct host_stop host;
@@ -97,8 +98,6 @@ const char *stop_request_from_json(const json_t *o, struct stop_request *ret)
         if (host_stop_parse(json_string_value(json_object_get(o, "host")), NULL, NULL, &host) < 0)
                 return "bad_host";
         r.host = host.scope;
-        /* The hooks of the first release name only their process. */
-        r.local_stop = json_get_flag(o, "local_stop") || r.main_pid > 0;
         text_copy(r.drain_id, sizeof(r.drain_id), json_get_text(o, "drain_id"));
         text_copy(r.invocation_id, sizeof(r.invocation_id), json_get_text(o, "invocation_id"));
         stop_request_describe(&r, json_get_text(o, "reason"), json_get_text(o, "requested_by"));

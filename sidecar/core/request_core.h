@@ -80,5 +80,5 @@ const char *stop_request_from_json(const json_t *o, struct stop_request *ret) mu
 
 /* The member `terms` of a request, a status and the saved drain. NULL if out of memory. */
 json_t *drain_terms_to_json(struct drain_terms terms);
-/* Reads that member of @parent. Without it, as from an earlier release, the deadline is fixed. */
+/* Reads that member of @parent. Without it, the deadline is fixed. */
 struct drain_terms drain_terms_from_json(const json_t *parent);

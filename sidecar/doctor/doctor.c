@@ -51,8 +51,7 @@ static void on_host_checked(const struct controller_result *reply, void *userdat
         const struct stop_facts facts = reply->doc ? check_facts(&reply->doc->check) : (struct stop_facts){0};
         struct doctor *d = userdata;
 
-        doctor_judge_shared_host(d->config->broker_kind, &d->shared, reply->doc ? &facts : NULL,
-                                 &d->findings);
+        doctor_judge_shared_host(&d->shared, reply->doc ? &facts : NULL, &d->findings);
         finish(d);
 }
 

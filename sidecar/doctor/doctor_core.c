@@ -117,7 +117,7 @@ static int64_t stop_timeout_ms(const json_t *unit)
         return us == INT64_MAX ? INT64_MAX : us / 1000;
 }
 
-/* Earlier releases of the drop-in set TimeoutStopSec=5min. */
+/* A drop-in that was written by hand, or long ago, may set TimeoutStopSec=. */
 static bool drop_in_shortens_timeout(const json_t *unit)
 {
         json_auto_t *set = json_array();

@@ -3,6 +3,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "driver/outdated_core.h"
+
 #define ENSEMBLE_MIN 3 /* the smallest whose majority survives the loss of a server */
 #define RACKS_MIN    3 /* with fewer, one rack holds two of three replicas */
 
@@ -47,12 +49,6 @@ static void judge_ensemble(const char *connect, struct findings *f)
 {
         int servers = 1;
 
-        /* An earlier release does not report its addresses. */
-        if (!is_set(connect)) {
-                findings_add(f, "zookeeper", FINDING_UNKNOWN, "",
-                             "the controller does not report zookeeper.connect");
-                return;
-        }
         for (const char *at = connect; *at && *at != '/'; at++)
                 servers += *at == ',';
         if (servers < ENSEMBLE_MIN)
@@ -67,6 +63,11 @@ void doctor_judge_redundancy(const struct cluster_doc *cluster, const char *why,
         if (!cluster) {
                 findings_add(f, "racks", FINDING_UNKNOWN, "", "%s", why);
                 findings_add(f, "zookeeper", FINDING_UNKNOWN, "", "%s", why);
+                return;
+        }
+        /* Such brokers omit reports on which the other checks, and every stop, rely. */
+        if (cluster_is_outdated(cluster)) {
+                findings_add(f, "release", FINDING_FAILED, OUTDATED_FIX, OUTDATED_TEXT);
                 return;
         }
         judge_racks(cluster, f);

@@ -97,19 +97,9 @@ static void judge_ensemble(const struct host_report *host, struct findings *f)
         }
 }
 
-void doctor_judge_shared_host(enum broker_kind kind, const struct host_report *host,
-                              const struct stop_facts *together, struct findings *f)
+void doctor_judge_shared_host(const struct host_report *host, const struct stop_facts *together,
+                              struct findings *f)
 {
-        bool has_responded = host->stop.ensemble != ENSEMBLE_PENDING;
-
-        /* Such a controller ignores what a request says about the host. */
-        if (kind == BROKER_STEPDOWN && has_responded && !host->names_zookeeper) {
-                findings_add(f, SHARED_HOST, host->stop.n_neighbours > 0 ? FINDING_FAILED : FINDING_UNKNOWN,
-                             "upgrade the brokers",
-                             "the controller is of an earlier release, so a reboot counts neither the other "
-                             "brokers nor a ZooKeeper server on this host");
-                return;
-        }
         judge_ensemble(host, f);
         if (host->stop.n_neighbours > 0)
                 judge_nodes(host, together, f);

@@ -37,7 +37,7 @@ int active_drain_read(const char *path, struct active_drain *ret)
                               &epoch, "started_ms", &started, "deadline_ms", &deadline) < 0)
                 return -EBADMSG;
         intent = stop_intent_or_undecided(json_string_value(json_object_get(o, "intent")));
-        (void)json_object_del(o, "intent"); /* the first release saves none */
+        (void)json_object_del(o, "intent"); /* a saved drain may have none */
         if (stop_request_from_json(o, &ret->request))
                 return -EBADMSG;
         ret->broker = broker;

@@ -202,8 +202,11 @@ static json_t *read_object(const char *path)
 int drain_record_read(const char *path, struct drain_status *ret)
 {
         cleanup_with(json_decrefp) json_t *o = read_object(path);
+        int r = o ? drain_status_from_json(o, ret) : -ENOENT;
 
-        return o ? drain_status_from_json(o, ret) : -ENOENT;
+        if (r == 0)
+                ret->ruling = drain_ruling_of_record(ret->state, ret->ruling);
+        return r;
 }
 
 static json_t *no_drain(const char *why, const char *unprotected)

@@ -276,7 +276,7 @@ static void note_drain_answer(struct drain_run *run, const struct drain_answer *
                 text_copy(run->request.drain_id, sizeof(run->request.drain_id), a->drain_id);
         run->status.controller = a->controller;
         run->status.slot = a->slot;
-        /* A new controller of 0.3 counts from zero, which must not erase what its predecessor forced. */
+        /* A drain that is requested again counts from zero, which must not erase the moves before it. */
         if (a->forced.reported && a->forced.count >= run->status.forced.count)
                 run->status.forced = a->forced;
         run->status.n_blocked = a->only_single && run->core.params.single == SINGLE_IGNORE ? 0 : a->n_blocked;
@@ -830,10 +830,6 @@ const struct drain_status *drain_run_status(struct drain_run *run)
             drain_phase_exit_status(d->state) != 0)
                 s->before_stop = false;
         s->proof = d->proof;
-        /* The earliest releases move leaders without a count by either side. */
-        if (run->config->broker_kind == BROKER_STEPDOWN && d->state == DRAIN_DRAINED && d->moved > 0 &&
-            !s->forced.reported && !s->proof.is_counted)
-                s->forced = (struct forced_moves){.reported = true, .records_at_risk = DRAIN_UNKNOWN};
         drain_status_count_risk(s);
         s->config_path = run->config->path;
         s->forecast = drain_phase_is_waiting(d->state) && !d->far_back

@@ -250,7 +250,7 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
         ret->unreplicated = unreplicated_from_json(o);
         ret->exit = exit_parse(json_get_text(o, "wait_exit"));
         text_copy(ret->closed_exit.text, sizeof(ret->closed_exit.text), json_get_text(o, "closed_exit"));
-        /* Earlier releases write neither a gap nor this time. */
+        /* A stored record may have neither a gap nor this time. */
         if (!json_object_get(o, "gap") && json_is_string(json_object_get(o, "unprotected")))
                 ret->ruling.gap = GAP_UNSAFE;
         (void)read_ms(o, "blocked_seconds", &ret->blocked_ms);

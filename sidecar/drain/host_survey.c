@@ -42,7 +42,7 @@ struct host_survey {
 
         struct layout layout;
         int64_t listed_ms; /* when a cluster with a controller last responded; 0: never */
-        bool names_zookeeper, has_no_zookeeper;
+        bool has_no_zookeeper;
         struct reason failure;
 };
 
@@ -104,7 +104,7 @@ static void *work(void *userdata)
 
 static void report(struct host_survey *s, int error)
 {
-        struct host_report r = {.stop = s->layout.stop, .names_zookeeper = s->names_zookeeper};
+        struct host_report r = {.stop = s->layout.stop};
 
         if (!s->has_no_zookeeper)
                 r.stop.ensemble = ensemble_judge(&s->layout.ensemble, &r.text);
@@ -199,7 +199,6 @@ static void on_cluster(const struct controller_result *res, void *userdata)
         if (c && c->common.freshness != DOC_NO_CONTROLLER)
                 s->listed_ms = clock_mono_ms();
         if (c && c->zookeeper_connect) {
-                s->names_zookeeper = true;
                 s->has_no_zookeeper = !c->zookeeper_connect[0];
                 ensemble_parse_connect(c->zookeeper_connect, &s->layout.ensemble);
         }

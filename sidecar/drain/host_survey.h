@@ -14,7 +14,6 @@ struct host_report {
         struct host_stop stop; /* without a scope; ENSEMBLE_PENDING until the cluster has responded */
         struct reason text;    /* explains stop.ensemble */
         struct reason absent;  /* the ZooKeeper servers that do not vote; empty if none is known */
-        bool names_zookeeper;  /* the cluster has reported zookeeper.connect, or that it has none */
 };
 
 /* The survey must not be freed inside. */

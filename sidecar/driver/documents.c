@@ -408,7 +408,9 @@ static void read_led(struct reader *r, const json_t *list, struct drain_answer *
                         read_blocked(r, json_array_get(list, i), "reason", &led[a->n_blocked++]);
 }
 
-/* An earlier controller gives no ruling, but reports the facts that can change after its grant. */
+/* A controller omits the ruling from a poll while it moves leaders, but reports the facts that can change
+ * after its grant. They say nothing of the slot or the host, so they can delay a verdict, and never justify
+ * one. */
 static struct ruling derive_ruling(const struct drain_answer *a)
 {
         bool lacks_successor = a->state == CONTROLLER_INCOMPLETE && a->remaining > 0;
@@ -419,6 +421,8 @@ static struct ruling derive_ruling(const struct drain_answer *a)
                 return (struct ruling){RULING_NONE, CAUSE_NONE, GAP_NONE};
         if (a->isr_needed > 0 || lacks_successor)
                 facts.cure[CAUSE_REPLICAS] = STOP_WAIT_CATCH_UP;
+        else if (a->state != CONTROLLER_DRAINING || a->remaining == 0)
+                return (struct ruling){RULING_NONE, CAUSE_NONE, GAP_NONE};
         else if (a->affected && a->affected->unwritable[0])
                 facts.cure[CAUSE_TOO_FEW_REPLICAS] = STOP_WAIT_NEVER;
         return stop_ruling(&facts, (struct stop_policy){0});
@@ -453,10 +457,6 @@ static void read_drain_answer(struct reader *r, const json_t *o, struct drain_an
         a->generation = number(r, o, "controller_epoch", INT64_MAX);
         text_copy(a->drain_id, sizeof(a->drain_id), text(r, o, "drain_id"));
         r->bad |= forced_moves_from_json(o, &a->forced) < 0;
-        /* A controller of 0.4 reports zero for a shutdown without having counted. */
-        if (a->state == CONTROLLER_CLUSTER_STOP && a->forced.reported && a->remaining > 0 &&
-            !json_object_get(o, "records_copied"))
-                a->forced.records_at_risk = DOC_UNKNOWN;
         read_led(r, member(r, o, "blocked", JSON_ARRAY), a);
         if (a->n_blocked == 0)
                 read_led(r, member(r, o, "rf1", JSON_ARRAY), a);
@@ -489,7 +489,7 @@ static void read_own_status(struct reader *r, const json_t *o, struct broker_ans
         a->started_real_ms = number_or(r, o, "started_ms", 0, MAX_WALL_MS);
         text_copy(a->invocation_id, sizeof(a->invocation_id), text(r, o, "invocation_id"));
         text_copy(a->state, sizeof(a->state), text(r, o, "state"));
-        /* Older brokers send neither caught_up nor fenced. */
+        /* The drivers of other kinds of broker send neither caught_up nor fenced. */
         a->in_sync = json_get_flag(o, "in_sync") || json_get_flag(o, "caught_up");
         a->fenced = !json_get_flag(o, "lease_valid") && !json_is_false(json_object_get(o, "fenced"));
         a->zookeeper_down = zookeeper[0] && strcmp(zookeeper, "connected") != 0;

@@ -92,7 +92,7 @@ struct check_doc {
         struct doc_common common;
         int32_t broker, leaders, replicas, stuck, unclean, delays;
         int32_t waiting_for, too_few_replicas;
-        struct ruling ruling; /* for a stop with default settings; RULING_NONE from an earlier release */
+        struct ruling ruling; /* for a stop with default settings */
         const char *rack;     /* NULL unless it judges all of `rack_brokers` */
         struct doc_ids rack_brokers;
         struct doc_risk risks[N_STOP_RISKS];

@@ -21,7 +21,6 @@ static bool is_online(const struct cluster_doc *c, int32_t id)
 
 static enum forecast_phase phase_of(const struct doc_drain *holder)
 {
-        /* An earlier release says only "returning", and then waits for nothing but the catch-up. */
         static const enum forecast_phase phases[N_RETURN_WAITS] = {[RETURN_DONE] = FORECAST_CATCHING_UP,
                                                                    [RETURN_RESPONSE] = FORECAST_SILENT,
                                                                    [RETURN_CATCH_UP] = FORECAST_CATCHING_UP,

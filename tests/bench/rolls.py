@@ -13,7 +13,7 @@ from stop_outcome import assert_protected
 def stop(broker, limit_s=300):
     """As systemd does before a restart. Returns the seconds that the hook took."""
     began, record = time.monotonic(), broker.dir / "last-stop.json"
-    subprocess.run([*broker.launcher, broker.build / "broker/cli/stepdown", "drain", "--wait", "--before-stop",
+    subprocess.run([*broker.launcher, broker.build / "sidecar/cli/stepdown", "drain", "--wait", "--before-stop",
                     "--restart", "--config", broker.dir / "sidecar.yaml", "--result-file", record],
                    capture_output=True, timeout=limit_s, check=True)
     seconds = time.monotonic() - began
@@ -28,7 +28,7 @@ def roll(cluster):
     request, hooks = cluster.dir / "restart", []
     command = f"touch {request}-{{broker}}; while [ -e {request}-{{broker}} ]; do sleep 0.1; done"
     with subprocess.Popen(
-            [cluster.build / "broker/cli/stepdown", "roll", "--endpoints", cluster.endpoints(), "--state",
+            [cluster.build / "sidecar/cli/stepdown", "roll", "--endpoints", cluster.endpoints(), "--state",
              cluster.dir / f"roll-{time.monotonic_ns()}.json", "--host-command", "sh -c", "--restart", command,
              "--verdict", f"cat {cluster.dir}/b{{broker}}/last-stop.json"],
             stdin=subprocess.DEVNULL, stdout=sys.stderr) as process, ExitStack() as stack:

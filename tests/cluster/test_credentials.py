@@ -19,8 +19,8 @@ class Credentials(unittest.TestCase):
 
     def run_command(self, *args, days=0):
         clock = ["faketime", "-f", f"{days:+}d"] if days else []
-        return subprocess.run([*clock, c.find_build() / "broker/cli/stepdown", "credentials", "--dir", self.dir, *args],
-                              capture_output=True, text=True, check=False, umask=0)
+        return subprocess.run([*clock, c.find_build() / "sidecar/cli/stepdown", "credentials", "--dir", self.dir,
+                               *args], capture_output=True, text=True, check=False, umask=0)
 
     def write(self, *args, **options):
         r = self.run_command(*args, "--json", **options)

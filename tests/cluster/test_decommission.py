@@ -40,7 +40,7 @@ class DecommissionCase(ClusterCase):
             timeout=120,
         )
         output = self.dir / "decommission.log"
-        command = [self.cluster.build / "broker/cli/stepdown", "decommission", str(broker), "--throttle", "1000"]
+        command = [self.cluster.build / "sidecar/cli/stepdown", "decommission", str(broker), "--throttle", "1000"]
         with output.open("w") as out:
             process = subprocess.Popen([*command, "--bootstrap", self.cluster.bootstrap], stdout=out)
         self.addCleanup(process.wait)
@@ -100,7 +100,7 @@ class RunningBroker(DecommissionCase):
                     options = ("--command-config", login.name, "--stop-command", "exit $(($(id -u) + 4))")
                     self.assertIn("status 4", self.decommission(broker.id, *options, status=FAILED)["message"])
 
-            cli = self.cluster.build / "broker/cli/stepdown"
+            cli = self.cluster.build / "sidecar/cli/stepdown"
             create = f"{cli} topics create late --partitions 4 --replication-factor 3"
             stop = f"{create} --bootstrap {broker.address} && kill {broker.pid()}"
             result = self.decommission(broker.id, "--stop-command", stop, bootstrap=broker.address)

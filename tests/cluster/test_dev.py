@@ -183,7 +183,7 @@ class Options(DevCase):
                                ("num.partitions", "KEY=VALUE"), ("ssl.key.password=x", "put secrets in")):
             self.assertIn(message, self.dev("up", "--set", wrong, status=1).stderr)
             self.assertEqual(self.processes(), {})
-        # Users of earlier releases have added these lines themselves.
+        # A user may have added these lines.
         with open(self.dir / "broker-1/broker.yaml", "a", encoding="utf-8") as config:
             config.write("group.initial.rebalance.delay.ms: 17\n")
             config.write(f"advertised.listeners: PLAINTEXT://localhost:{self.ports()['brokers'][0]['kafka']}\n")

@@ -37,7 +37,7 @@ class Waiting(OutputCase):
         self.stop_broker_3()
         self.addCleanup(self.cli_drain, 2, "--undo")
         command = [
-            self.cluster.build / "broker/cli/stepdown",
+            self.cluster.build / "sidecar/cli/stepdown",
             "drain",
             "--wait",
             "--deadline",

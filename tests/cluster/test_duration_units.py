@@ -43,7 +43,7 @@ class DurationUnits(unittest.TestCase):
     def test_the_command_line_warns(self):
         unused = f"http://127.0.0.1:{c.free_port()}"
         r = run(
-            "broker/cli/stepdown",
+            "sidecar/cli/stepdown",
             "check",
             "1",
             "--endpoints",

@@ -34,7 +34,7 @@ class EarlyClients(ClusterCase):
         self.cluster[1].wait_running()
 
     def list_topics(self, *args):
-        cli = self.cluster.build / "broker/cli/stepdown"
+        cli = self.cluster.build / "sidecar/cli/stepdown"
         return [cli, "topics", "list", "--bootstrap", self.cluster[1].address, *args]
 
     def test_librdkafka_keeps_its_brokers(self):

@@ -21,7 +21,7 @@ class Follower(ClusterCase):
                                 "--bootstrap", self.cluster.bootstrap)
         self.assertEqual(r.returncode, 0, r.stderr)
         self.cluster.wait_in_sync()
-        hook = [self.cluster.build / "broker/cli/stepdown", "drain", "--wait", "--before-stop", "--json",
+        hook = [self.cluster.build / "sidecar/cli/stepdown", "drain", "--wait", "--before-stop", "--json",
                 "--config", stopped.dir / "sidecar.yaml"]
         self.addCleanup(frozen.signal, signal.SIGCONT)
         frozen.freeze()

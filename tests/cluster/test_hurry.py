@@ -36,7 +36,7 @@ class Hurry(ClusterCase):
 
         began = time.monotonic()
         client = subprocess.Popen(
-            [self.cluster.build / "broker/cli/stepdown", "drain", "--wait", "--json", "--deadline", "10s", "--config",
+            [self.cluster.build / "sidecar/cli/stepdown", "drain", "--wait", "--json", "--deadline", "10s", "--config",
              stopped.dir / "sidecar.yaml"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         c.wait_for("all that can move has moved", lambda: (s := other.try_get("/v1/broker")) and s["leaders"] == PARTITIONS)
         moved = time.monotonic() - began

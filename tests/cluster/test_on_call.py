@@ -63,7 +63,7 @@ class OfflineBroker(ClusterCase):
         self.cluster[2].kill(missed=True)
         c.wait_for("t is offline", lambda: metadata(self.cluster[1]).get(("t", 0), {}).get("leader") == -1)
         with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
-            zk.delete("/stepdown/deleted/2")  # as for a broker of release 0.5, which a deletion waits for
+            zk.delete("/stepdown/deleted/2")  # as for a Kafka broker, which a deletion waits for
         where = ("--bootstrap", self.cluster[1].address, "--timeout", "8s")
         self.assertIn("start: -\tend: -\tsize: -", self.cluster.client("topics", "describe", "t", *where).stdout)
         for args, message in ((["consume"], "t-0 has no leader"), (["topics", "delete"], "replicas on broker 2,")):
@@ -76,7 +76,8 @@ class Secured(ClusterCase):
     brokers, sidecars, cluster_class = 1, False, SecureCluster
 
     def as_alice(self, *args):
-        return subprocess.run([self.cluster.build / "broker/cli/stepdown", *args, "--bootstrap", self.cluster.bootstrap,
+        return subprocess.run([self.cluster.build / "sidecar/cli/stepdown", *args,
+                               "--bootstrap", self.cluster.bootstrap,
                                "--command-config", self.cluster.properties(self.cluster.login("alice"))],
                               input="v", capture_output=True, text=True, timeout=90, check=False)
 

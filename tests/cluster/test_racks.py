@@ -44,7 +44,7 @@ class Racks(ClusterCase):
             self.addCleanup(self.remove, topic)
             self.wait_partitions(topic, 10)
             c.wait_for("the broker knows the topic", lambda t=topic, w=way: self.cluster.client(
-                "partitions", "add", t, "--partitions", 10,
+                "partitions", "add", t, "--partition", 10,
                 *(w or ["--bootstrap", self.cluster.controller().address])).returncode == 0)
             self.assert_spread(self.wait_partitions(topic, 20))
 

@@ -34,7 +34,7 @@ class ReassigningRoll(ClusterCase):
     def begin_roll(self, brokers):
         """Returns the process, and the file with its output."""
         output = self.dir / f"roll-{brokers}.log"
-        command = [self.cluster.build / "broker/cli/stepdown", "roll", "--state", output.with_suffix(".json"),
+        command = [self.cluster.build / "sidecar/cli/stepdown", "roll", "--state", output.with_suffix(".json"),
                    "--endpoints", self.cluster.endpoints(), "--host-command", "sh -c", "--brokers", brokers,
                    "--restart", f"{c.SUPPORT / 'service'} --dir {self.cluster.dir} restart {{broker}}",
                    "--verdict", f"cat {self.cluster.dir}/b{{broker}}/last-stop.json"]

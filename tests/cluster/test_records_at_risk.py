@@ -161,7 +161,7 @@ class StopRecords(SuccessorCase):
         self.create()
         self.write_ahead_of_successor()
         with subprocess.Popen(
-            [self.cluster.build / "broker/cli/stepdown", "roll", "--endpoints", self.cluster.endpoints(),
+            [self.cluster.build / "sidecar/cli/stepdown", "roll", "--endpoints", self.cluster.endpoints(),
              "--brokers", str(LEADER), "--state", self.dir / "roll.json", "--verdict", "", "--host-command", "sh -c",
              "--restart", f"{c.SUPPORT}/service --dir {self.cluster.dir} restart {LEADER}"],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,

@@ -450,7 +450,7 @@ class EarlierTopics(LossCase):
     def test_an_unfinished_deletion_is_completed(self):
         self.cluster[3].stop()
         with self.zk() as zk:
-            zk.delete("/stepdown/deleted/3")  # as for a broker of release 0.5, which the deletion waits for
+            zk.delete("/stepdown/deleted/3")  # as for a Kafka broker, which the deletion waits for
             zk.create(f"/admin/delete_topics/{self.topic}")
         c.wait_for("a backup has the request",
                    lambda: self.topic in json.loads((self.data(1) / BACKUP).read_text()[9:])["deleting"])

@@ -17,7 +17,7 @@ class ReusedDisk(LossCase):
         self.backup = json.loads(self.path.read_text()[9:])
 
     def plant(self, owner):
-        """Its serial number proves a restore to a broker that believes it. Release 0.4 wrote no owner."""
+        """Its serial number proves a restore to a broker that believes it. Format version 4 has no owner."""
         backup = self.backup | {"serial": 1000000, "owner": owner}
         body = json.dumps({key: value for key, value in backup.items() if value is not None}).encode()
         self.path.write_bytes(b"%08x\n" % crc32c(body) + body)

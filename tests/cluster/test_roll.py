@@ -76,7 +76,7 @@ class Roll(ClusterCase):
     def args(self, *more):
         service = f"{c.SUPPORT / 'service'} --dir {self.cluster.dir}"
         return [
-            str(self.cluster.build / "broker" / "cli" / "stepdown"), "roll", "--state", str(self.state),
+            str(self.cluster.build / "sidecar" / "cli" / "stepdown"), "roll", "--state", str(self.state),
             "--endpoints", self.cluster.endpoints(), "--host-command", "sh -c",
             "--restart", f"{service} restart {{broker}}", "--stop", f"{service} stop {{broker}}",
             "--start", f"{service} start {{broker}}", "--verdict", f"cat {self.cluster.dir}/b{{broker}}/last-stop.json",

@@ -19,7 +19,7 @@ class Tools(ClusterCase):
 
     def run_tool(self, *args, way):
         where = ("--zookeeper", self.cluster.zookeeper) if way == "zookeeper" else ("--bootstrap", self.cluster.bootstrap)
-        r = subprocess.run([str(self.cluster.build / "broker" / "cli" / "stepdown"), *map(str, args), *where],
+        r = subprocess.run([str(self.cluster.build / "sidecar" / "cli" / "stepdown"), *map(str, args), *where],
                            capture_output=True, text=True, timeout=60)
         return r.returncode, r.stdout, r.stderr
 
@@ -38,7 +38,7 @@ class Tools(ClusterCase):
 
     def test_a_topic_made_through_zookeeper_is_as_good_as_any(self):
         """R58: the controller finds the znode, elects leaders, and the topic can be written to."""
-        status, out, err = self.run_tool("topics", "create", "--topic", "by-znode", "--partition", 6, "--replica", 3,
+        status, out, err = self.run_tool("topics", "create", "--topic", "by-znode", "--partitions", 6, "--replication-factor", 3,
                                          "--config", "min.insync.replicas=2", way="zookeeper")
         self.assertEqual((status, out, err), (OK, "creation succeeded!\n", ""))
         self.wait_listed_alike("by-znode", 6)
@@ -149,7 +149,7 @@ class Tools(ClusterCase):
                          sum(p in (1, 4) and t >= middle for t, p, _ in expected))
 
     def merged(self, *args):
-        r = subprocess.run([str(self.cluster.build / "broker" / "cli" / "stepdown"), "state-changes", *args],
+        r = subprocess.run([str(self.cluster.build / "sidecar" / "cli" / "stepdown"), "state-changes", *args],
                            capture_output=True, text=True, timeout=60)
         self.assertEqual((r.returncode, r.stderr), (OK, ""))
         return r.stdout.splitlines()

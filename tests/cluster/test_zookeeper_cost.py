@@ -166,7 +166,7 @@ class Completeness(BackupCase):
         self.create("after-edit")
         self.await_backups("/config/topics/edited", "2345678")
 
-    def test_a_change_that_an_older_release_has_recorded_is_not_undone(self):
+    def test_a_change_that_is_recorded_without_its_paths_is_not_undone(self):
         self.create("older")
         self.edit("older", "3456789")
         lineage = json.loads(self.zk.get("/stepdown/lineage"))

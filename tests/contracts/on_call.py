@@ -16,7 +16,7 @@ def lines(values):
 
 class OnCall:
     def command(self, *args):
-        return [self.cluster.build / "broker/cli/stepdown", *map(str, args),
+        return [self.cluster.build / "sidecar/cli/stepdown", *map(str, args),
                 "--bootstrap-server", self.cluster.bootstrap]
 
     def cli(self, *args, data="", status=0):

@@ -61,7 +61,7 @@ class ProbedRoll:
                 "--restart", f"curl -sf --noproxy '*' http://127.0.0.1:{server.server_port}/{{broker}}"]
 
     def roll(self, *args, status):
-        r = subprocess.run([self.cluster.build / "broker/cli/stepdown", "roll", "--state", self.state, *args],
+        r = subprocess.run([self.cluster.build / "sidecar/cli/stepdown", "roll", "--state", self.state, *args],
                            capture_output=True, text=True, timeout=900, check=False)
         print(r.stdout)
         self.assertEqual(r.returncode, status, r.stdout + r.stderr)

@@ -75,7 +75,7 @@ class SharedHosts(unittest.TestCase):
 
     def topic(self, replicas: str) -> None:
         name = self.id().rpartition(".")[2]
-        command = [self.cluster.build / "broker/cli/stepdown", "topics"]
+        command = [self.cluster.build / "sidecar/cli/stepdown", "topics"]
         run(*command, "create", name, "--replica-assignment-list", replicas, "--bootstrap", self.cluster.bootstrap)
         self.addCleanup(run, *command, "delete", name, "--bootstrap", self.cluster.bootstrap)
         self.addCleanup(self.restore)

@@ -11,6 +11,8 @@ from stock_kafka import in_parallel
 
 PAGES = ("operating/restart.md", "operating/stop-runbooks.md", "operating/maintenance.md", "reference/causes.md")
 
+PROCEED, DETECT = "deadline.policy: proceed\n", "shutdown.detect: true\n"
+
 
 def from_page(pattern):
     return re.search(pattern, "".join(map(manual_page.read, PAGES)), re.M | re.S)[1]
@@ -34,7 +36,7 @@ class Queue:
 
     def test_a_queue_that_moves_outlasts_the_default_deadline(self):
         deadline_s = 2 * self.start_s
-        self.configure("proceed", deadline_s)
+        self.configure(deadline_s, PROCEED)
         with self.load_class(self.cluster, "orders", rate=50) as load:
             self.queue_up()
             queued = time.monotonic()
@@ -53,7 +55,7 @@ class Queue:
 
     def test_a_deadline_that_is_set_expires_although_the_queue_moves(self):
         deadline_s = self.start_s + 40  # the queue moves before its last 30 seconds
-        self.configure("proceed", deadline_s, f"drain.deadline: {deadline_s}s\n")
+        self.configure(deadline_s, f"{PROCEED}drain.deadline: {deadline_s}s\n")
         self.queue_up()
         self.assert_keep_waiting((3, 1), 6)
         self.release_start(2)
@@ -195,7 +197,7 @@ class Operator:
     def test_a_blocked_stop_follows_a_new_policy(self):
         self.lose_broker(3)
         self.blocked_restart(1)
-        self.sh(1, "sed -i 's/^deadline.policy: block/deadline.policy: proceed/' /etc/stepdown/sidecar.yaml")
+        self.sh(1, "echo 'deadline.policy: proceed' >>/etc/stepdown/sidecar.yaml")
         self.assert_unprotected(1, 2 * DEADLINE_S + 30)
 
     def test_a_wrong_address_does_not_pass_for_a_dead_broker(self):
@@ -282,8 +284,7 @@ class WholeCluster:
         self.systemctl(1, "restart")
         self.assert_protected(1)
 
-    def test_a_new_installation_takes_simultaneous_stops_for_a_mistake(self):
-        self.configure(extra="shutdown.detect: false\n")
+    def test_simultaneous_stops_are_taken_for_a_mistake(self):
         self.assert_one_stops_and_the_others_wait("stop")
 
     def assert_one_stops_and_the_others_wait(self, verb):
@@ -295,6 +296,7 @@ class WholeCluster:
         self.assert_keep_waiting([i for i in self.cluster.ids if i != first], DEADLINE_S + 10)
 
     def test_start_turns_stops_into_restarts_that_block(self):
+        self.configure(extra=DETECT)
         self.lose_broker(3)
         for i in (1, 2):
             self.systemctl(i, "stop")
@@ -305,11 +307,13 @@ class WholeCluster:
         self.assert_keep_waiting((1, 2), DEADLINE_S + 10)
 
     def test_simultaneous_stops_are_a_shutdown(self):
+        self.configure(extra=DETECT)
         in_parallel(lambda i: self.systemctl(i, "stop"), self.cluster.ids)
         verdicts = [self.wait_record(i, 30)["verdict"] for i in self.cluster.ids]
         self.assertGreaterEqual(verdicts.count("cluster-stop"), 2, verdicts)
 
     def test_staggered_stops_wait_only_for_the_deadline(self):
+        self.configure(extra=DETECT)
         self.systemctl(1, "stop")
         self.assert_protected(1)
         self.systemctl(2, "stop")

@@ -9,7 +9,7 @@ import cluster as c
 BAD_LINE = "num.network.threads: many\n"
 DEADLINE_S = 35
 # drain.reserve shortens the default deadline from 25 minutes, so that the demo can outlast it.
-SIDECAR_SETTINGS = {"deadline.policy": "block", "drain.reserve": f"{1800 - DEADLINE_S}s"}
+SIDECAR_SETTINGS = {"drain.reserve": f"{1800 - DEADLINE_S}s"}
 
 
 def require(condition, failure):

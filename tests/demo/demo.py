@@ -89,7 +89,7 @@ class ProcessCluster:
         return self.cluster.bootstrap
 
     def up(self):
-        self.cluster.up(len(self.ids), config={"zookeeper.session.timeout.ms": 6000}, sidecar_config=self.sidecar_config)
+        self.cluster.up(len(self.ids), sidecar_config=self.sidecar_config)
 
     def get(self, path, prefer=None):
         return self.cluster[prefer].try_get(path) if prefer else self.cluster.get(path)
@@ -136,7 +136,7 @@ class ProcessCluster:
 
     def how_to(self):
         return [
-            f"list topics:  {self.build}/broker/cli/stepdown topics list --bootstrap {self.bootstrap}",
+            f"list topics:  {self.build}/sidecar/cli/stepdown topics list --bootstrap {self.bootstrap}",
             f"kcat:         kcat -b {self.bootstrap} -L",
             f"addresses:    {c.SUPPORT}/cluster status --dir {self.cluster.dir}",
             f"shut down:    {c.ROOT}/demo --down {self.dir}",
@@ -357,7 +357,7 @@ class Demo:
     def start_load(self, topic, *options):
         self.note(f"creating topic {topic}: 12 partitions, 3 replicas, min.insync.replicas 2")
         run(
-            *(self.build / "broker" / "cli" / "stepdown", "topics", "create", "--topic", topic, "--partitions", 12),
+            *(self.build / "sidecar" / "cli" / "stepdown", "topics", "create", "--topic", topic, "--partitions", 12),
             *("--replication-factor", 3, "--config", "min.insync.replicas=2", "--bootstrap", self.cluster.bootstrap),
         )
         options = ("--partitions", "12", "--rate", str(self.o.rate), *options)

@@ -78,7 +78,7 @@ class Console:
         elif "--config" not in arguments:
             arguments = [*arguments, "--config", broker.dir / "sidecar.yaml"]
         return subprocess.Popen(
-            [*broker.launcher, broker.build / "broker/cli/stepdown", *map(str, arguments)], text=True,
+            [*broker.launcher, broker.build / "sidecar/cli/stepdown", *map(str, arguments)], text=True,
             stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT, start_new_session=True,
             env=os.environ | {"DBUS_SYSTEM_BUS_ADDRESS": f"unix:path={self.dir}/no-bus"} | env)
 

@@ -41,7 +41,7 @@ class LoadedCluster:
         file = broker.dir / "last-stop.json"
         file.unlink(missing_ok=True)
         r = subprocess.run(
-            [*broker.launcher, broker.build / "broker/cli/stepdown", "drain", "--wait", "--deadline", "90s",
+            [*broker.launcher, broker.build / "sidecar/cli/stepdown", "drain", "--wait", "--deadline", "90s",
              "--config", broker.dir / "sidecar.yaml", "--result-file", file, *flags],
             stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=150, check=False)
         return r, json.loads(file.read_text()) if file.exists() else {}

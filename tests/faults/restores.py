@@ -277,7 +277,7 @@ class RestoreFaults(Faults):
         dirs = [d for b in self.cluster.brokers
                 if b is not self.left_out and ((d := b.dir / "data") / "meta.properties").exists()]
         return subprocess.Popen(
-            [self.cluster.build / "broker/cli/stepdown", "recover-metadata", "--zookeeper", address, "--execute",
+            [self.cluster.build / "sidecar/cli/stepdown", "recover-metadata", "--zookeeper", address, "--execute",
              *flags, *dirs], env=os.environ | self.env["command"], text=True, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT)
 

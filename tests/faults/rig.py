@@ -16,7 +16,7 @@ SESSION_S = 6
 # As in units/examples. Small fetches let a follower on a slow link advance steadily.
 BROKER_CONFIG = {"zookeeper.session.timeout.ms": SESSION_S * 1000, "min.insync.replicas": 2,
                  "replica.fetch.max.bytes": 20000}
-SIDECAR_CONFIG = {"deadline.policy": "block", "shutdown.detect": False, "broker.unit": ""}
+SIDECAR_CONFIG = {"broker.unit": ""}
 
 
 def prioritize(server):

@@ -16,7 +16,6 @@ FEW = ("roll:healthy:none:1", "stop:behind:expire-controller:1", "drain:catching
        "drain:healthy:expire-this:1", "shutdown:healthy:crash-other:1", "stop:dead:expire-this:1",
        "stop:behind:none:1", "stop:behind:crash-this:1", "two-stops:healthy:none:1",
        "decommission:unused-link:none:1", "roll:unused-link:lose-other:1")
-# Release 0.6.0 fails each of these.
 REGRESSIONS = (
     "demote:stuck:none:1",  # it elects the follower that could not copy
     "stop:returning:none:1",  # it removes a sound replica from the ISRs

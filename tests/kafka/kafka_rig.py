@@ -60,15 +60,15 @@ class Kafka(StockKafka, network.NamespacedCluster):
             node.allocate()
         in_parallel(Node.format, self.brokers)
         for node in self.servers:
-            node.configure_sidecar(SIDECAR_CONFIG | {"drain.slot.leaders.wait": 0})
+            node.configure_sidecar(SIDECAR_CONFIG)
         if self.is_bare:
             self.remove_hooks()
 
     def remove_hooks(self):
         """A stand-in for the command lets every stop go ahead."""
-        command = self.dir / "bare/broker/cli/stepdown"
+        command = self.dir / "bare/sidecar/cli/stepdown"
         command.parent.mkdir(parents=True)
-        command.write_text(f'#!/bin/sh\n[ "$1" = drain ] || exec "{self.build}/broker/cli/stepdown" "$@"\n')
+        command.write_text(f'#!/bin/sh\n[ "$1" = drain ] || exec "{self.build}/sidecar/cli/stepdown" "$@"\n')
         command.chmod(0o755)
         for node in self.servers:
             node.build = self.dir / "bare"

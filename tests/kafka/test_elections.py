@@ -17,7 +17,6 @@ from secure_cluster import jaas, write_properties
 from stock_kafka import SLOT_TOPIC, StockKafka, StockKafkaCase, in_parallel, metadata, result_of
 
 TIER = "release"
-NEW_INSTALLATION = {"drain.slot.leaders.wait": 0}
 AUDIT = re.compile(r"Principal = User:sidecar is \w+ operation = (\w+) .* on resource = (\S+) for request = (\w+)")
 
 
@@ -48,7 +47,7 @@ class NewInstallation(StockKafkaCase):
             "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
             "sasl.jaas.config": jaas("sidecar", "PLAIN")})
         nodes = sorted(self.cluster.brokers, key=lambda other: other is not node)
-        return NEW_INSTALLATION | {"client.properties": str(login),
+        return {"client.properties": str(login),
                                    "bootstrap.servers": ",".join(f"127.0.0.1:{n.settings['other']}" for n in nodes)}
 
     def evict(self, node):
@@ -112,7 +111,7 @@ class Elections(StockKafkaCase):
                         "--config", "min.insync.replicas=1").check_returncode()
 
     def sidecar_settings(self, _node):
-        return NEW_INSTALLATION | {"endpoints.refresh": "3s"}
+        return {"endpoints.refresh": "3s"}
 
     def setUp(self):
         """Broker 3 leads the slot's topic, so that a suspended fetcher does not copy it. That must precede the first

@@ -1,4 +1,4 @@
-"""Stops under deadline.policy: block beside an Apache Kafka that only a restart cures."""
+"""Stops beside an Apache Kafka that only a restart cures."""
 
 import functools
 import json
@@ -15,7 +15,7 @@ from stock_kafka import SLOT_TOPIC, StockKafka, StockKafkaCase, metadata, result
 
 TIER = "monthly"
 BUDGET_S = 8
-SETTINGS = {"deadline.policy": "block", "broker.silent.budget": f"{BUDGET_S}s", "endpoints.refresh": "2s"}
+SETTINGS = {"broker.silent.budget": f"{BUDGET_S}s", "endpoints.refresh": "2s"}
 
 
 class SickKafka(StockKafka):

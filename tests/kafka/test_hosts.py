@@ -34,7 +34,7 @@ class Hosts(unittest.TestCase):
     def test_a_roll_restarts_the_controller_last_and_resumes_after_a_kill(self):
         cl, state = self.cluster, self.cluster.dir / "roll.json"
         (cl.dir / "names").write_text("".join(f"{i} h{i}\n" for i in cl.ids))
-        roll = [str(cl.build / "broker/cli/stepdown"), "roll", "--state", str(state)]
+        roll = [str(cl.build / "sidecar/cli/stepdown"), "roll", "--state", str(state)]
         before, controller = self.invocations(), cl.query("cluster")["controller"]
 
         def phases():

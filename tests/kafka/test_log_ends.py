@@ -29,7 +29,7 @@ class LogEnds(unittest.TestCase):
                                          "--json").stdout)
 
     def command(self, *arguments):
-        return subprocess.run([self.fleet.build / "broker/cli/stepdown", *arguments, "--bootstrap",
+        return subprocess.run([self.fleet.build / "sidecar/cli/stepdown", *arguments, "--bootstrap",
                                f"127.0.0.1:{self.kafka.ports[1]}"], capture_output=True, timeout=120, check=False)
 
     def test_a_check_predicts_the_waits(self):

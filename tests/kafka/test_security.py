@@ -176,7 +176,7 @@ class Security(StockKafkaCase):
         """The rights that any stop needs, except those for the slot."""
         self.allow(user, "Describe,DescribeConfigs", "--topic", "*")
         self.allow(user, "Describe,Alter", "--cluster")
-        common = {"client.properties": str(self.login(user)), "deadline.policy": "block"} | (extra or {})
+        common = {"client.properties": str(self.login(user))} | (extra or {})
         # All nodes share this host, so a sidecar takes the broker at the first address for its own.
         return lambda node: common | {"bootstrap.servers": self.servers(first=node)}
 

@@ -82,20 +82,11 @@ class Policy(Kafka):
         lines = self.sidecar_config(1).read_text().splitlines()
         return [line.split()[1] for line in lines if line.startswith("deadline.policy:")]
 
-    def test_only_a_new_host_stops_detecting_a_shutdown_and_electing(self):
-        config = self.sidecar_config(1)
-        config.write_text(config.read_text().replace("drain.slot.leaders.wait: 0\n", ""))
-        self.protect()
-        self.assertNotRegex(config.read_text(), "shutdown.detect|leaders.wait")
-        self.sh(1, "systemctl restart stepdown-sidecar")
-        self.assertEqual(self.doctor(1)["shutdown_detection"]["result"], "warning")
-        self.assertIn("drain.slot.leaders.wait: 0", self.doctor(1)["elections"]["message"])
-        config.unlink()
-        self.protect()
-        self.assertIn("shutdown.detect: false\n", config.read_text())
-        self.assertIn("drain.slot.leaders.wait: 0\n", config.read_text())
+    def test_protect_relies_on_the_defaults_which_hold_no_elections(self):
+        self.assertNotRegex(self.sidecar_config(1).read_text(), "deadline.policy|shutdown.detect|leaders.wait")
         findings = self.doctor(1)
-        self.assertEqual(("shutdown_detection" in findings, findings["alerts"]["result"]), (False, "warning"))
+        self.assertEqual({"deadline_policy", "shutdown_detection"} & set(findings), set())
+        self.assertIn("holds none", findings["elections"]["message"])
 
     def test_protect_repairs_a_host_whose_stop_waits(self):
         self.sh(1, "sed -Ei '/^bootstrap.servers:/s/:[0-9]{4}/:1/g' /etc/stepdown/sidecar.yaml; "
@@ -104,22 +95,13 @@ class Policy(Kafka):
         self.sh(1, "stepdown protect", check=False)  # the broker may be gone before the verification
         self.assert_protected(1)
 
-    def test_only_a_new_host_gets_block(self):
-        config = self.sidecar_config(1)
-        config.unlink()
-        self.assertEqual([self.protect(), self.protect()], [["block"], ["block"]])
-        manual = f"broker.kind: kafka\nbootstrap.servers: {self.cluster.bootstrap}\n"
-        for text, expected in ((config.read_text().replace("deadline.policy: block\n", ""), []),
-                               (manual, []), (manual + "deadline.policy: hold\n", ["hold"])):
-            with self.subTest(text):
-                config.write_text(text)
-                self.assertEqual([self.protect(), self.protect()], [expected, expected])
-
     def test_the_documented_command_changes_the_policy_for_good(self):
         options = cases.from_page(r"`stepdown protect (--set [^`]*)`").split()
         self.assertEqual([self.protect(*options), self.protect()], [["proceed"], ["proceed"]])
 
-    def test_a_second_line_for_the_policy_overrides_and_then_replaces_the_first(self):
-        self.sh(1, "echo 'deadline.policy: hold' >>/etc/stepdown/sidecar.yaml")
+    def test_a_second_line_for_the_policy_overrides_and_then_replaces_that_of_the_last_release(self):
+        config = self.sidecar_config(1)
+        installed = config.read_text().replace("broker.kind: kafka\n", "broker.kind: kafka\ndeadline.policy: block\n")
+        config.write_text(installed + "deadline.policy: hold\n")
         self.cluster.exec(1, "stepdown-sidecar", "--check-config")
         self.assertEqual(self.protect(), ["hold"])

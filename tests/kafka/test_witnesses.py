@@ -1,4 +1,4 @@
-"""Stops under deadline.policy: block, where Stepdown alone cannot tell whether a node of Apache Kafka serves."""
+"""Stops where Stepdown alone cannot tell whether a node of Apache Kafka serves."""
 
 import contextlib
 import json
@@ -18,7 +18,6 @@ from tcp_proxy import PASS, SILENT, Proxy
 TIER = "monthly"
 BUDGET_S = 6
 SETTINGS = {
-    "deadline.policy": "block",
     "broker.silent.budget": f"{BUDGET_S}s",
     "no.controller.budget": f"{BUDGET_S}s",
     "endpoints.refresh": "2s",

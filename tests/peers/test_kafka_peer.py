@@ -135,7 +135,7 @@ class PeerCase(unittest.TestCase):
     def create(self, topic, partitions=PARTITIONS, rf=3):
         """Through ZooKeeper: whichever controller there is finds the znode (R58)."""
         self.stepdown(
-            "topics", "create", "--zookeeper", self.cluster.zookeeper, "--topic", topic, "--partition", partitions, "--replica", rf
+            "topics", "create", "--zookeeper", self.cluster.zookeeper, "--topic", topic, "--partitions", partitions, "--replication-factor", rf
         )
         self.wait_in_sync(topic)
         for b in self.cluster.brokers:  # the state in ZooKeeper is a moment ahead of what brokers tell clients

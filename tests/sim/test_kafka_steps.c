@@ -255,7 +255,7 @@ static void the_broker_and_the_controller_of_one_host_share_the_slot(void **stat
         (void)request(2, DRIVER_UPKEEP);
         bring_back(4);
         assert_int_equal(stop(2).ruling.cause, CAUSE_SLOT_HELD);
-        /* An earlier release reads only the first drain. */
+        /* Holders come first. */
         assert_true(kafka.slot.drains[0].broker == 1 && slot_drain_is_open(kafka.slot.drains));
         bring_back(1);
         assert_cleared(stop(2), GAP_NONE);

@@ -26,7 +26,6 @@ class StepdownSite(HostsCluster):
     def __init__(self, directory, build):
         # Every kcat is a new producer. Its state must expire within the run, as it does after a day by default.
         super().__init__(directory, build, 3, {"producer.id.expiration.ms": 300000})
-        self.sidecar_config = {"deadline.policy": "block", "shutdown.detect": "false"}
 
     def protect(self, i):
         self.exec(i, "systemctl", "enable", *self.measured.values())

@@ -23,7 +23,7 @@ OK, UNKNOWN, CORRUPT, INVALID = 0, -1, 2, 87
 class Result(NamedTuple):
     kafka: int
     stepdown: int
-    stored: bool  # this release or Stepdown 0.6 accepts the form, so logs may hold it
+    stored: bool  # this release or format version 6 accepts the form, so logs may hold it
 
 
 def le32(n):

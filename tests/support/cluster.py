@@ -468,7 +468,7 @@ class Cluster:
     def client(self, *args, **kwargs):
         """Run the `stepdown` command line; returns the CompletedProcess."""
         return subprocess.run(
-            [str(self.build / "broker" / "cli" / "stepdown"), *map(str, args)],
+            [str(self.build / "sidecar" / "cli" / "stepdown"), *map(str, args)],
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,

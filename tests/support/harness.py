@@ -208,7 +208,7 @@ class DrainCase(ClusterCase):
         """`stepdown drain --wait` for that broker, without its sidecar, as on its host."""
         b = self.cluster[broker]
         return subprocess.Popen(
-            [self.cluster.build / "broker/cli/stepdown", "drain", "--wait", "--json", "--deadline", "300s", "--socket", "",
+            [self.cluster.build / "sidecar/cli/stepdown", "drain", "--wait", "--json", "--deadline", "300s", "--socket", "",
              "--config", b.dir / "sidecar.yaml", *args],
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)  # fmt: skip
 

@@ -107,7 +107,6 @@ class HostsCluster:
             f"listeners: PLAINTEXT://{me}:9092\n"
             f"admin.listener: {me}:9644\n"
             f"zookeeper.connect: {self.zookeeper}\n"
-            "zookeeper.session.timeout.ms: 6000\n"
             "log.dirs: /var/lib/stepdown-broker/data\n" + "".join(f"{k}: {v}\n" for k, v in self.config.items())
         )
         endpoints = ",".join(f"http://{self.address(j)}:9644" for j in [i, *[j for j in self.ids if j != i]])
@@ -166,7 +165,7 @@ class HostsCluster:
     def how_to(self):
         h = f"{HOSTS} exec --dir {self.dir}/hosts"
         return [
-            f"list topics:  {HOSTS} net --dir {self.dir}/hosts {self.build}/broker/cli/stepdown topics list --bootstrap {self.bootstrap}",
+            f"list topics:  {HOSTS} net --dir {self.dir}/hosts {self.build}/sidecar/cli/stepdown topics list --bootstrap {self.bootstrap}",
             f"kcat:         {HOSTS} net --dir {self.dir}/hosts kcat -b {self.bootstrap} -L",
             f"unit status:  {h} h1 systemctl status stepdown-broker",
             f"journal:      {h} h1 journalctl -u stepdown-broker -u stepdown-sidecar",

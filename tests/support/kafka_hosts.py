@@ -87,7 +87,7 @@ class KafkaHosts(HostsCluster):
         return json.loads(path.read_text()) if path.exists() else None
 
     def stepdown(self, *args, check=True):
-        return run(self.build / "broker/cli/stepdown", *args, check=check)
+        return run(self.build / "sidecar/cli/stepdown", *args, check=check)
 
     def query(self, verb):
         return json.loads(self.stepdown(verb, "--json", "--bootstrap-server", self.bootstrap, check=False).stdout)

@@ -155,7 +155,7 @@ class Node(kafka_peer.KafkaBroker):
             self.sidecar.wait()
 
     def cli(self, verb, *args):
-        return [str(a) for a in (self.build / "broker/cli/stepdown", verb, "--config", self.sidecar_config, *args)]
+        return [str(a) for a in (self.build / "sidecar/cli/stepdown", verb, "--config", self.sidecar_config, *args)]
 
     def stepdown(self, *args):
         return subprocess.run(self.cli(*args), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=600,

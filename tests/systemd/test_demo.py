@@ -29,7 +29,7 @@ class BadConfig(unittest.TestCase):
         self.assert_succeeds("--plain")
 
     def test_it_fails_if_the_stops_do_not_block(self):
-        r = self.demo("-c", "import bad_config; del bad_config.SIDECAR_SETTINGS['deadline.policy']; import demo",
+        r = self.demo("-c", "import bad_config as b; b.SIDECAR_SETTINGS['deadline.policy'] = 'proceed'; import demo",
                       "--plain")
         self.assertEqual(r.returncode, 1)
         self.assertIn("more than one start failed", r.stdout)

@@ -431,15 +431,6 @@ class DropIn(OneHost):
         self.assertEqual(self.sh("ls /etc/kafka").split(), ["kafka", "new", "server.properties"])
         self.assertEqual(self.show("Result"), "success")
 
-    def test_a_drop_in_of_the_last_release_is_recognized_and_upgraded(self):
-        self.start(PLAIN + "KillMode=mixed\n")
-        self.protect()
-        self.sh(f"sed -i -e s/^ExecStop=-/ExecStop=/ -e /^X-/d -e '$a KillMode=control-group' "
-                f"-e '$a SuccessExitStatus=143' {DROP_INS}/stepdown.conf; systemctl daemon-reload")
-        self.assertIn("Stepdown 0.2", self.finding("installation")["message"])
-        self.protect()
-        self.assertEqual((self.show("KillMode"), self.finding("installation")["result"]), ("mixed", "ok"))
-
     def test_needrestart_spares_a_protected_unit_of_any_name(self):
         def restarted():
             names = "my.queue@1.service", "myXqueue@1.service", "my.queue@10.service"

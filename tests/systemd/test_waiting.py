@@ -21,9 +21,8 @@ class Stepdown(WaitingHosts):
     broker_config, bad_line = "etc/stepdown/broker.yaml", "num.network.threads: many\n"
 
     @staticmethod
-    def set_up_hosts(cluster):
-        for i in cluster.ids:
-            cluster.exec(i, "sh", "-c", "echo 'deadline.policy: block' >>/etc/stepdown/sidecar.yaml")
+    def set_up_hosts(_cluster):
+        """The files set only IDs, addresses and paths."""
 
     def overview(self):
         view = self.cluster.get("/v1/cluster")

@@ -496,7 +496,7 @@ static void on_read(struct controller *c, const struct zk_result *res, void *arg
                 if (r < 0)
                         slog_error("drain-slot-malformed",
                                    "cannot read the drain slot in ZooKeeper; treating it as free", SL_ERR(r));
-                /* An older controller stores none. A broker epoch is a transaction ID too. */
+                /* A stored slot may have none. A broker epoch is a transaction ID too. */
                 s->cur->shutdown_epoch = s->cur->shutdown_epoch ?: res->stat.mzxid;
                 slot_adopt(s->cur, MAX(c->elected_zk_ms - res->stat.mtime_ms, INT64_C(0)), &now);
         }

@@ -86,8 +86,6 @@ struct reported {
         struct health_call *last; /* NULL before the first reports; kept across terms */
         enum candidacy candidacy;
         int64_t turn_since_ms;   /* loop clock: in office with CANDIDACY_IN_TURNS since then; 0: it is not */
-        int32_t lost_controller; /* the controller from which this broker is cut off */
-        int64_t unseat_ms;       /* loop clock: when it calls an election for that; 0: it is not cut off */
         bool has_had_turn;       /* so it leaves the next term to another broker */
         int64_t vacant_since_ms; /* loop clock: it has left the role vacant since then; 0: it has not */
         int64_t revisited_ms;
@@ -341,7 +339,6 @@ bool voice_confirm(struct controller *c, const struct ctx_broker *b);
 void health_fill(const struct controller *c, struct ctx_broker *b); /* as last reported */
 void health_revisit(struct controller *c); /* decide again what unhealthy or demoted brokers still lead */
 void health_tick(struct controller *c);
-void health_watch_controller(struct controller *c); /* on every tick, in office or not */
 
 /* --- sender.c --- */
 int sender_new(struct controller *c, struct ctx_broker *b, struct sender **ret) must_check;
@@ -364,7 +361,6 @@ void sender_ping(struct sender *s);
 /* Requests a follower report for the roll call @number, once the broker has received its present roles. */
 void sender_poll_followers(struct sender *s, int64_t number);
 bool sender_settings_unknown(const struct sender *s); /* on its broker; accepts NULL */
-bool sender_may_transfer(const struct sender *s);     /* false: the broker is known to ignore announcements */
 bool sender_coordinators_loading(const struct sender *s);
 bool sender_told(const struct sender *s); /* no LeaderAndIsr waits or is under way */
 bool sender_idle(const struct sender *s);

@@ -6,7 +6,6 @@
 
 #define REVISIT_MS 1000
 #define TURN_MS    15000 /* long enough to serve one side of a broken link, and to finish a drain */
-#define UNSEAT_MS  5000
 
 struct health_call {
         struct ctl_call call;
@@ -125,49 +124,6 @@ static void take_turns(struct controller *c)
                 return;
         h->has_had_turn = true;
         ctl_resign_soon(c, "no broker reaches all others, so the controller role alternates");
-}
-
-static bool is_cut_off_from(const struct controller *c, int32_t other)
-{
-        const struct health_call *last = c->health.last;
-        bool is_broken = false;
-
-        for (size_t i = 0; last && i < last->n; i++) {
-                const struct reported_health *r = &last->reports[i];
-                int32_t peer = r->id == other ? c->o.broker_id : other;
-
-                if (r->id != other && r->id != c->o.broker_id)
-                        continue;
-                /* Its leaders have moved, or the controller has the role for want of a better one. */
-                if (r->report.status.stepped_down)
-                        return false;
-                is_broken |= health_peers_contain(&r->report.unreachable, peer);
-        }
-        return is_broken;
-}
-
-/* A controller of release 0.6 or earlier does not leave a broken link, and expects this broker to step down.
- */
-void health_watch_controller(struct controller *c)
-{
-        struct reported *h = &c->health;
-        int32_t id = atomic_load(&c->active_id);
-        int64_t now_ms = loop_now_ms(c->loop);
-
-        if (id < 0)
-                return;
-        if (c->state != CTL_WATCHING || h->candidacy == CANDIDACY_FULL || !is_cut_off_from(c, id)) {
-                h->unseat_ms = 0;
-        } else if (h->unseat_ms == 0 || h->lost_controller != id) {
-                h->lost_controller = id;
-                h->unseat_ms = now_ms + (h->candidacy == CANDIDACY_IN_TURNS ? 2 * TURN_MS : TURN_MS);
-        } else if (now_ms >= h->unseat_ms && zk_lease_valid(c->zk)) {
-                h->unseat_ms = now_ms + UNSEAT_MS; /* it may win again */
-                slog_warning("controller-unseated",
-                             "this broker is cut off from the controller; forcing an election",
-                             SL_INT("controller", id));
-                (void)!ctl_zk_delete(c, ZNODE_CONTROLLER, -1, ctl_zk_ignore, NULL);
-        }
 }
 
 /* A successor can appear without an event for the partition: a follower catches up, a drain is undone, or

@@ -116,7 +116,7 @@ enum move_action moves_admit(struct controller *c, struct ctx_partition *p, cons
                 moves_cancel(c, p);
                 return MOVE_WRITE;
         }
-        f.supported = sender_may_transfer(leader->sender);
+        f.supported = ctx_broker_reports(leader);
         f.sick = to->kind == ELECTION_SICK;
         f.unverified = is_unverified(p, to->leader) && !is_unverified(p, p->leader);
         f.cut_off = successor && broker_has_broken_link(successor, p->leader);

@@ -190,7 +190,7 @@ static int fill_broker(const struct ctx_broker *b, struct arena *a,
         ret->id = b->id;
         ret->v0_host = wire_str("");
         ret->rack = wire_str(b->info.rack);
-        ret->is_stepdown = b->info.admin_endpoint != NULL;
+        ret->is_stepdown = !znode_broker_is_kafka(&b->info);
         ret->draining = b->drain != NULL;
         ret->drained = ret->draining && b->leaders == 0;
         ret->endpoints.items = arena_alloc(a, b->info.n_endpoints + 1, sizeof(*ret->endpoints.items));
@@ -276,12 +276,10 @@ int request_um(struct controller *c, const struct ctx_broker *to, struct ctx_par
                                         .topic_name = wire_str(sorted[i]->topic->name),
                                         .topic_id = sorted[i]->topic->id,
                                         .partition_states = {&states[i], 0},
-                                        .keeps_strays = true,
                                 };
                 if (fill_um(sorted[i], a, &states[i]) < 0)
                         return -ENOMEM;
                 states[i].was_removed = ids_contain(sorted[i]->removed, sorted[i]->n_removed, to->id);
-                ret->topic_states.items[ret->topic_states.n - 1].keeps_strays &= !states[i].was_removed;
                 ret->topic_states.items[ret->topic_states.n - 1].partition_states.n++;
         }
         ret->cluster_stops = shutdown_is_in_effect(&c->shutdown);

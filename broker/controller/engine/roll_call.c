@@ -51,7 +51,7 @@ static void presume(struct controller *c, const struct ctx_broker *leader, enum 
 void roll_call_on_report(struct controller *c, struct ctx_broker *leader, int64_t number,
                          const struct follower_report *report)
 {
-        bool reports_followers = report->limit_ms > 0;
+        bool reports_followers = ctx_broker_reports(leader);
         int64_t complete = reports_followers ? MIN(report->complete, number) : number;
 
         leader->copying_limit_ms = report->limit_ms;

@@ -2,8 +2,8 @@
  * (stop/copying_core.h). Registrations and ISRs show neither for many seconds. Controller thread.
  *
  * Roll calls are numbered. While one is open, the controller polls each broker with UpdateMetadata. The
- * results are a broker's `voice` and a replica's `behind`. A leader of an earlier release, or of Apache
- * Kafka, reports no followers, so its ISRs are taken on trust. */
+ * results are a broker's `voice` and a replica's `behind`. Apache Kafka reports no followers, so its ISRs are
+ * taken on trust. The followers of any other leader that does not report are presumed to be behind. */
 #pragma once
 
 #include "controller/engine/controller_internal.h"

@@ -61,7 +61,6 @@ struct sender {
         bool full_due;                /* no LeaderAndIsr was acknowledged yet */
         bool sent_brokers, sent_full; /* what the request in flight settles */
         bool coordinators_loading;    /* according to its last response */
-        bool ignores_transfers;       /* according to its responses to LeaderAndIsr */
         bool refused;                 /* of some replica the broker could not take its role */
         bool sent_cluster_stops,
                 counted; /* the request in flight, and the last one, asked for the next count */
@@ -206,11 +205,6 @@ void sender_brokers_changed(struct sender *s)
 bool sender_told(const struct sender *s)
 {
         return s->queue[KIND_LAI].count == 0 && !(s->n_items > 0 && s->kind == KIND_LAI) && !s->full_due;
-}
-
-bool sender_may_transfer(const struct sender *s)
-{
-        return !s->ignores_transfers;
 }
 
 bool sender_uncopied_records(const struct sender *s, int64_t *ret)
@@ -360,14 +354,13 @@ static bool has_news(const struct leader_and_isr_response_partition_error *e)
 
 static bool settle_lai(struct sender *s, const struct leader_and_isr_response *res)
 {
-        bool changed = false, has_new_replicas = false;
+        bool changed = false;
 
         for (size_t i = 0; i < s->n_items; i++) {
                 struct ctx_slot *slot = ctx_slot(s->items[i], s->broker->id);
 
                 if (!slot)
                         continue;
-                has_new_replicas |= slot->is_new;
                 slot->lai_error = KAFKA_NONE;
                 slot->damage_reported = slot->unverified = false;
         }
@@ -398,10 +391,6 @@ static bool settle_lai(struct sender *s, const struct leader_and_isr_response *r
                 recovery_on_damage_report(s->c, s->items[i], slot);
         }
         s->coordinators_loading = res->coordinators_loading;
-        /* Release 0.3 omits the flag when it creates many replicas, so that proves nothing. Believing it
-         * would move the next leaders without their last records. */
-        if (res->transfers || !has_new_replicas)
-                s->ignores_transfers = !res->transfers;
         if (!s->refused)
                 s->refusal_pause_ms = 0;
         s->full_due = s->full_due && !s->sent_full;

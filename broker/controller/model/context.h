@@ -212,10 +212,10 @@ static inline bool ctx_broker_is_isolated(const struct ctx_broker *b)
 {
         return b->health.stepped_down && b->health.state == HEALTH_ISOLATED;
 }
-/* Whether it sends log reports. */
+/* Whether it owes reports on its logs, its followers and its transfers. Without one, the fact is unknown. */
 static inline bool ctx_broker_reports(const struct ctx_broker *b)
 {
-        return b->alive && b->info.min_insync_replicas > 0;
+        return b->alive && !znode_broker_is_kafka(&b->info);
 }
 /* Ascending ids of live brokers. Caller frees. NULL: no memory. */
 int32_t *ctx_alive_ids(const struct ctx *c, int32_t *ret_n) must_check;

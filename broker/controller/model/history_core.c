@@ -4,7 +4,7 @@
 
 #include "controller/model/recovery_core.h"
 
-/* Apache Kafka and the first release cannot report, and are elected on trust. */
+/* Apache Kafka cannot report, and is elected on trust. */
 static bool can_report(const struct election_replica *r)
 {
         return r->assigned && r->reports && recovery_reaches(r);

@@ -115,8 +115,7 @@ enum move_action move_decide(struct move *m, const struct move_facts *f)
 
         if (awaits_verification(m, f) || awaits_link(m, f) || awaits_response(m, f))
                 return hold(m, f);
-        /* A leader without support for transfers never reports, so no wait would protect its last records or
-         * count them. */
+        /* Apache Kafka never reports, so no wait would protect its last records or count them. */
         if (!f->supported) {
                 *m = (struct move){.missing = MOVE_UNKNOWN};
                 return MOVE_FORCE;

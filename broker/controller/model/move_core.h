@@ -37,7 +37,7 @@ struct move {
 
 struct move_facts {
         int32_t successor, leader_epoch;
-        bool supported;      /* false: the leader is Apache Kafka or an older release */
+        bool supported;      /* false: the leader is Apache Kafka */
         int64_t deadline_ms; /* of the drain that wants the move; 0: none */
         bool may_decline; /* at that deadline, its caller withdraws the drain instead of stopping the leader
                            */

@@ -206,7 +206,7 @@ static const struct election_replica *longest_extension(const struct survey *s,
         return best;
 }
 
-/* Apache Kafka and older Stepdown brokers cannot report; they are elected on trust, as Kafka elects them. */
+/* Apache Kafka's brokers cannot report; they are elected on trust, as Kafka elects them. */
 static const struct election_replica *first_without_reports(const struct survey *s, replica_filter filter)
 {
         const struct election_replica *first = NULL;

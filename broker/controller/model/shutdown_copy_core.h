@@ -21,7 +21,7 @@
 struct copy_tally {
         int64_t uncopied;
         bool awaits_report; /* a broker may still acknowledge writes without its followers */
-        bool uncounted;     /* a leader has failed, or is Apache Kafka or an earlier release */
+        bool uncounted;     /* a leader has failed, or is Apache Kafka */
 };
 
 /* @uncopied counts only if the broker has @reported, and is negative if it cannot count. */

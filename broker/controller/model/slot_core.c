@@ -635,7 +635,7 @@ bool slot_release_empty(struct znode_slot *s, int32_t broker, const struct slot_
 
         if (!h || h->state != SLOT_DOWN || slot_in_shutdown(s))
                 return false;
-        /* No new kind of end: an older controller would reject the whole znode. */
+        /* No new kind of end: a controller of release 0.8 would reject the whole znode. */
         note_end(s, h, SLOT_END_RETURNED, "its broker is stopped and hosts no replicas", now);
         remove_holder(s, (size_t)(h - s->holders));
         znode_slot_remove_due(s, broker);

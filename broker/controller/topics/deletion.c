@@ -6,8 +6,8 @@
  * "All" are those who have a replica, and for a while everybody else: who has not heard of it when a next
  * controller begins, which knows nothing of the topic, would name it to clients for ever.
  *
- * A broker that is offline gets a deletion order instead (deletion_orders.h). One of an earlier release keeps
- * the topic until it is back. Partitions of such topics do not keep a drain from ending. */
+ * A broker that is offline gets a deletion order instead (deletion_orders.h). One that cannot take orders
+ * keeps the topic until it is back. Partitions of such topics do not keep a drain from ending. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -62,7 +62,7 @@ static void on_stored(struct controller *c, const struct zk_result *res, void *a
                 ctl_resign_soon(c, "a deletion order was fenced: another controller was elected");
         else if (res->r == -ENOENT) /* it would ignore the order, and keep the logs under the topic's name */
                 slog_notice("topic-deletion-waits",
-                            "a deletion waits for an offline broker that may run release 0.5 or earlier; "
+                            "a deletion waits for an offline broker that may run Apache Kafka; "
                             "start it, or create this znode if it will never return",
                             SL_STR("topic", t->name), SL_INT("broker", o->broker), SL_STR("path", path));
 }

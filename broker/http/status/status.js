@@ -97,11 +97,10 @@ function canStop(check) {
     const holders = (check.slot_holders || []).map((h) => h.broker).join(", ");
     reasons.push(note(holders ? `Broker ${holders} holds the drain slot.` : "Another stop has waited longer."));
   }
-  // An older controller gives no ruling.
-  if (check.ruling ? check.ruling === "reject" : !check.safe) {
+  if (check.ruling === "reject") {
     return [span("bad", "No"), ...reasons];
   }
-  if (check.ruling ? check.ruling !== "go" : reasons.length > 0) {
+  if (check.ruling !== "go") {
     return [span("busy", "Not yet"), ...reasons];
   }
   if (check.gap) {

@@ -28,7 +28,7 @@ static bool is_complete(const struct document *d, void *userdata)
 
         if (a->request.op == DRIVER_CLUSTER)
                 return d->cluster.cluster_id != NULL;
-        /* An older controller ignores the scope of a check, and judges one broker. */
+        /* Redpanda's driver ignores the scope of a check, and judges one broker. */
         return !a->request.whole_rack || d->check.rack;
 }
 

@@ -29,6 +29,7 @@ enum cli_option_type {
         CLI_MAYBE,       /* const char *; "" when no value follows (next is an option, or the end) */
         CLI_INT32,       /* int32_t, within min..max */
         CLI_DURATION_MS, /* int64_t; "25min", "30s", a bare number is seconds */
+        CLI_REJECTED,    /* no member: a likely mistake, for which `arg` names the right option */
 };
 
 #define CLI_LIST_MAX 32

@@ -165,6 +165,8 @@ static int store(const struct cli_option *o, const char *value, void *target)
                 return store_int32(o, value, at);
         case CLI_DURATION_MS:
                 return parse_duration_ms(value, 1000, at);
+        case CLI_REJECTED:
+                break;
         }
         return -EINVAL;
 }
@@ -185,6 +187,8 @@ static int parse_one(const struct cli_verb *verb, int argc, char **argv, int *at
 
         if (!o)
                 return complain(verb, "unknown option", arg);
+        if (o->type == CLI_REJECTED)
+                return cli_fail(-EINVAL, verb->name, "there is no option --%s here; use %s", o->name, o->arg);
         if (o->type == CLI_FLAG && value)
                 return complain(verb, "this option takes no value:", arg);
         if (o->type == CLI_MAYBE && !value)

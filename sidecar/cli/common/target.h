@@ -72,7 +72,7 @@ int target_check_operator(const char *verb) must_check;
 const char *target_file(const struct admin_target *flags, enum target_use use);
 
 /* Whether the sidecar at @socket serves the cluster of @config. Returns an enum cluster_match, or -errno if
- * it cannot connect. An older sidecar is CLUSTER_UNPROVEN. */
+ * it cannot connect. */
 int target_match_sidecar(const struct sidecar_config *config, const char *socket);
 
 /* For clients of the Kafka protocol: appends the bootstrap servers of the cluster in @config to @ret.

@@ -242,20 +242,6 @@ static json_t *request_json(const struct session *s, const char *op)
         return TAKE_PTR(o);
 }
 
-/* An older sidecar would silently drop the intent, the terms or the host of a "drain". It rejects the other
- * operations, and this process then drains directly. Without --wait the drain must stay with the sidecar,
- * which renews its lease. */
-static const char *drain_op(const struct session *s)
-{
-        if (s->request.terms.declines)
-                return "drain-or-decline";
-        if (s->request.host == HOST_GOES_DOWN)
-                return "drain-with-host";
-        if (s->params.terms.blocks)
-                return "drain-with-terms";
-        return s->request.intent == STOP_INTENT_RESTART && s->o->wait ? "drain-with-intent" : "drain";
-}
-
 static void tell_sidecar(struct session *s, const char *op)
 {
         cleanup_with(json_decrefp) json_t *request = request_json(s, op);
@@ -277,7 +263,7 @@ static int on_again(struct loop *l, void *userdata)
                         leave(s);
         }
         if (!s->over && s->sidecar)
-                tell_sidecar(s, drain_op(s));
+                tell_sidecar(s, "drain");
         return 0;
 }
 
@@ -490,7 +476,7 @@ static int on_review(struct loop *l, void *userdata)
                 loop_timer_arm(s->silence, SILENCE_MS, 0);
         /* Only the sidecar exports the metric for the alert, and accepts --force without a controller. */
         if (s->run && needs_sidecar && !s->withdraws && s->sidecar_may_return &&
-            ask_sidecar(s, drain_op(s)) == 0) {
+            ask_sidecar(s, "drain") == 0) {
                 s->run = drain_run_free(s->run);
                 s->sidecar_may_return = false;
         }
@@ -619,7 +605,7 @@ static int wait_for_verdict(struct session *s)
         if (drain_terms_are_open(s->params.terms) || may_change || s->fate != FATE_UNASKED)
                 loop_timer_arm(s->review, REVIEW_MS, 0);
         arm_watchdog(s);
-        r = ask_sidecar(s, s->o->undo ? "undo" : drain_op(s));
+        r = ask_sidecar(s, s->o->undo ? "undo" : "drain");
         s->sidecar_may_return = r < 0;
         if (r < 0)
                 go_direct(s, r == -ENOENT ? "the sidecar is not running" : strerrordesc_np(-r));

@@ -5,8 +5,7 @@
 #include "cli/kafka/placement.h"
 #include "zk/znode_roster.h"
 
-/* Apache Kafka's controller and that of release 0.4 keep no roster, so an earlier term's can be of any age.
- */
+/* Apache Kafka's controller keeps no roster, so an earlier term's can be of any age. */
 static int read_stored(struct cluster *c, struct roster *roster, int32_t *min_isr)
 {
         static const char *const paths[] = {ZNODE_ROSTER, ZNODE_CONTROLLER_EPOCH};

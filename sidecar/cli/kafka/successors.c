@@ -25,7 +25,7 @@ static int identify_by_request(struct cluster *c, bool *ret_is_kafka)
         return r;
 }
 
-/* A user of --zookeeper may have no login for the brokers. Only Stepdown registers with these two keys. */
+/* A user of --zookeeper may have no login for the brokers. */
 static int identify_by_znode(struct cluster *c, bool *ret_is_kafka)
 {
         cleanup_with(znode_broker_done) struct znode_broker broker = {0};
@@ -42,7 +42,7 @@ static int identify_by_znode(struct cluster *c, bool *ret_is_kafka)
         if (r == 0)
                 r = znode_broker_decode(value.data, value.len, &broker);
         /* Without a controller, the next one may be Kafka's. */
-        *ret_is_kafka = !broker.admin_endpoint && broker.min_insync_replicas == 0;
+        *ret_is_kafka = znode_broker_is_kafka(&broker);
         return r == -ENOENT ? 0 : r;
 }
 

@@ -161,12 +161,6 @@ static void compare_with_new_plan(struct session *s)
         struct reason why, fix;
 
         reason_format(&fix, "run: stepdown protect %s", name);
-        if (drop_in_origin(s->unit) == DROP_IN_CHANGES_UNIT) {
-                findings_add(&s->findings, "installation", FINDING_WARNING, fix.text,
-                             "the drop-in is that of Stepdown 0.2, which overrides the unit's KillMode= and "
-                             "weakens Restart=on-failure");
-                return;
-        }
         if (kafka_host_find(name, NULL, &host, &why) < 0 || plan_begin(name, &plan, &why) < 0 ||
             plan_protect(&plan, &host, given, &why) < 0) {
                 findings_add(&s->findings, "installation", FINDING_UNKNOWN, "",
@@ -203,7 +197,6 @@ static void check_unit_is_configured(struct session *s)
 
 /* --- the sidecar --- */
 
-/* -ENOSYS: the sidecar is an older release. */
 static int ask_sidecar(struct session *s)
 {
         int64_t until_ms = clock_mono_ms() + EXAMINE_MS;
@@ -218,8 +211,6 @@ static int ask_sidecar(struct session *s)
         }
         if (r < 0)
                 return r;
-        if (json_has_text(response, "error", "unknown_op"))
-                return -ENOSYS;
         if (json_has_text(response, "error", "permission_denied"))
                 return -EACCES;
         if (!json_is_false(json_object_get(response, "pending")))
@@ -234,11 +225,7 @@ static void note_no_sidecar(struct session *s, int error)
 {
         const char *socket = s->config.control_socket;
 
-        if (error == -ENOSYS)
-                findings_add(&s->findings, "sidecar", FINDING_WARNING, "restart the sidecar",
-                             "the sidecar at %s is an older release, so its own credentials are not checked",
-                             socket);
-        else if (error == -EACCES)
+        if (error == -EACCES)
                 findings_add(&s->findings, "sidecar", FINDING_FAILED,
                              "run this command as root, and the sidecar as the broker's user",
                              "user %u may not connect to %s", (unsigned)geteuid(), socket);
@@ -295,10 +282,10 @@ static int examine(struct session *s, const char *unit)
         else if (s->config.broker_unit[0])
                 (void)!unit_load(s->config.broker_unit, &s->unit,
                                  &ignored); /* the check of the hook reports it */
-        if (drop_in_origin(s->unit) != DROP_IN_MANUAL)
+        if (drop_in_is_protects(s->unit))
                 compare_with_new_plan(s);
         /* Only the hook that `protect` has installed is known to pass --dry-run on. */
-        s->wants_trial = drop_in_origin(s->unit) != DROP_IN_MANUAL && unit_find_hook(s->unit) == 0;
+        s->wants_trial = drop_in_is_protects(s->unit) && unit_find_hook(s->unit) == 0;
         if (s->wants_trial && geteuid() == 0)
                 s->trial = trial_run(s->unit);
         r = become_hooks_user(s);

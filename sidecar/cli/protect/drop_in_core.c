@@ -198,12 +198,9 @@ int drop_in_needrestart(const struct protect_names *names, struct buf *out)
                           (int)stem_length(names->unit), names->unit);
 }
 
-enum drop_in_origin drop_in_origin(const json_t *unit)
+bool drop_in_is_protects(const json_t *unit)
 {
         const char *text = unit_drop_in_text(unit);
 
-        if (!text || strncmp(text, HEADER, strlen(HEADER)) != 0)
-                return DROP_IN_MANUAL;
-        return strstr(text, "\nKillMode=control-group\nSuccessExitStatus=143\n") ? DROP_IN_CHANGES_UNIT
-                                                                                 : DROP_IN_PROTECT;
+        return text && strncmp(text, HEADER, strlen(HEADER)) == 0;
 }

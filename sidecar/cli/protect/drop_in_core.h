@@ -47,10 +47,5 @@ int drop_in_generator(const char *libexecdir, struct buf *out) must_check;
 /* A rule that keeps needrestart from restarting the unit, for an installation without the packaged rule. */
 int drop_in_needrestart(const struct protect_names *names, struct buf *out) must_check;
 
-enum drop_in_origin {
-        DROP_IN_MANUAL,       /* or there is none */
-        DROP_IN_CHANGES_UNIT, /* from version 0.2, which set the kill mode and the exit statuses */
-        DROP_IN_PROTECT,
-};
-
-enum drop_in_origin drop_in_origin(const json_t *unit);
+/* Whether `stepdown protect` has written the drop-in of @unit. */
+bool drop_in_is_protects(const json_t *unit);

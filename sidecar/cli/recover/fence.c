@@ -97,22 +97,18 @@ static int write_lineage(struct fence *f, const struct source *s, const struct b
 
 int fence_complete(struct fence *f, const struct source *s, const struct backup_marks *marks)
 {
-        const struct backup *source = s->from ? &s->from->backup : s->in->present;
         json_auto_t *digests = json_array(), *mark = NULL;
-        int64_t id = marks->recovery_id, read_ms = 0;
+        int64_t id = marks->recovery_id;
 
         for (const struct broker_backup *b = s->in->backups; b < s->in->backups + s->in->n_backups; b++) {
                 id = MAX(id, b->backup.recovery_id);
-                read_ms = MAX(read_ms, b->backup.read_ms);
                 if (json_array_append_new(digests, json_integer(backup_digest(b->backup.znodes))) < 0)
                         return -ENOMEM;
         }
         /* The clock only keeps the ID above that of an earlier recovery which none of these backups has seen.
          */
         id = MAX(MIN(id, INT64_MAX / 4) + 1, clock_real_ms());
-        mark = json_pack("{s:i, s:b, s:I, s:I, s:I, s:O, s:b}", "version", 1, "complete", true, "id",
-                         (json_int_t)id, "read_ms", (json_int_t)read_ms, "digest",
-                         (json_int_t)backup_digest(source->znodes), "digests", digests, "chosen",
-                         s->in->choice != NO_CHOICE);
+        mark = json_pack("{s:i, s:b, s:I, s:O, s:b}", "version", 1, "complete", true, "id", (json_int_t)id,
+                         "digests", digests, "chosen", s->in->choice != NO_CHOICE);
         return write_lineage(f, s, marks) ?: put_mark(f, mark);
 }

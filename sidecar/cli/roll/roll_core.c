@@ -138,7 +138,7 @@ void roll_end(struct roll *r, enum roll_trouble why, int32_t who, int64_t now_ms
 static void take_in(struct roll *r, const struct roll_look *look, int64_t now_ms)
 {
         r->answered = look->answered;
-        if (look->answered && look->reassigning >= 0 && look->reassigning < r->reassigning)
+        if (look->answered && look->reassigning < r->reassigning)
                 r->reassigned_ms = now_ms;
         if (look->answered)
                 r->reassigning = look->reassigning;

@@ -120,8 +120,9 @@ struct roll_sight { /* one broker in one look */
 
 struct roll_look {
         bool answered; /* by a controller; else nothing below counts */
+        bool outdated; /* if it is a Stepdown controller: see driver/outdated_core.h */
         int32_t under_replicated, offline;
-        int32_t reassigning; /* partitions; ROLL_UNKNOWN */
+        int32_t reassigning; /* partitions */
         int32_t in_transit;  /* of the under-replicated ones, those that lack only a reassignment's copies */
         int32_t n;
         struct roll_sight brokers[ROLL_BROKERS_MAX]; /* those registered */

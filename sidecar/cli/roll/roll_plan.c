@@ -16,6 +16,7 @@
 #include "cli/roll/roll_check.h"
 #include "cli/roll/roll_run.h"
 #include "cli/roll/roll_watch.h"
+#include "driver/outdated_core.h"
 
 #define HOSTS_FILE_BYTES (1 << 20)
 
@@ -82,6 +83,9 @@ static int look(struct planning *p, const struct sidecar_config *config)
         if (!p->look.answered)
                 return refuse(CLI_UNAVAILABLE, "no response from a controller (last: %s)",
                               roll_watch_trouble(p->watch));
+        /* Its brokers and this release's would not protect each other's stops. */
+        if (config->broker_kind == BROKER_STEPDOWN && p->look.outdated)
+                return refuse(CLI_RISK, OUTDATED_TEXT "; " OUTDATED_FIX);
         return CLI_OK;
 }
 

@@ -28,6 +28,7 @@ static json_t *option_value(const struct cli_option *o, const void *from)
         case CLI_MAYBE:
                 return *(const char *const *)at ? json_string(*(const char *const *)at) : NULL;
         case CLI_LIST:
+        case CLI_REJECTED:
                 return NULL; /* the roll has none */
         case CLI_INT32:
                 return json_integer(*(const int32_t *)at);

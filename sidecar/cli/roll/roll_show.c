@@ -79,9 +79,6 @@ void roll_describe_trouble(const struct roll *r, char *out, size_t size)
                                r->brokers[i].now.fault);
         if (awaits_isr || r->trouble == ROLL_UNSAFE)
                 roll_mention_reassignment(r, out, size);
-        /* Such a controller counts the replicas that are being added as missing. */
-        if (awaits_isr && r->reassigning == ROLL_UNKNOWN)
-                append(out, size, "; a reassignment can cause this: see stepdown reassign --list");
 }
 
 /* The probe's own reason has the figures. */

@@ -8,6 +8,7 @@
 
 #include "base/json_get.h"
 #include "base/text.h"
+#include "driver/outdated_core.h"
 
 #define BODY_BYTES ((size_t)16 << 20)
 
@@ -52,13 +53,12 @@ int roll_read_cluster(const struct cluster_doc *c, struct roll_look *ret)
         for (size_t i = 0; i < c->brokers.n; i++)
                 if (c->brokers.items[i].epoch == DOC_UNKNOWN)
                         return -EBADMSG;
-        *ret = (struct roll_look){
-                .answered = true,
-                .under_replicated = c->under_replicated,
-                .offline = c->offline,
-                .reassigning = c->reassigning == DOC_UNKNOWN ? ROLL_UNKNOWN : c->reassigning,
-                /* An earlier release does not say, so the roll waits for all of them. */
-                .in_transit = c->in_transit == DOC_UNKNOWN ? 0 : MIN(c->in_transit, c->under_replicated)};
+        *ret = (struct roll_look){.answered = true,
+                                  .under_replicated = c->under_replicated,
+                                  .offline = c->offline,
+                                  .reassigning = MAX(c->reassigning, 0),
+                                  .outdated = cluster_is_outdated(c),
+                                  .in_transit = MIN(MAX(c->in_transit, 0), c->under_replicated)};
         for (; (size_t)ret->n < c->brokers.n; ret->n++) {
                 const struct doc_member *b = &c->brokers.items[ret->n];
 

@@ -25,7 +25,6 @@ struct partitions_options {
         struct cluster_options where;
         const char *topic, *assignment;
         int32_t add, total;
-        int32_t ambiguous; /* --partitions, which adds here but is the total in kafka-topics */
 };
 
 #define AT(m) offsetof(struct partitions_options, m)
@@ -34,7 +33,7 @@ static const struct cli_option options[] = {
         {"topic", CLI_STRING, AT(topic), "TOPIC", "the topic, if not given as an argument", 0, 0},
         {"total", CLI_INT32, AT(total), "N", "how many partitions the topic has afterwards", 1, 1000000},
         {"partition", CLI_INT32, AT(add), "N", "how many partitions to add, instead of --total", 1, 1000000},
-        {"partitions", CLI_INT32, AT(ambiguous), "N", NULL, 1, 1000000},
+        {"partitions", CLI_REJECTED, .arg = "--total N for the count afterwards, or --partition N to add N"},
         {"replica-assignment-list", CLI_STRING, AT(assignment), "1:2,2:3",
          "broker IDs of each new partition's replicas, the preferred leader first", 0, 0},
         CLUSTER_OPTIONS(struct partitions_options, where),
@@ -57,13 +56,7 @@ static json_t *partition_json(const struct znode_assignment *p)
 static int succeeded(const struct partitions_options *o, const struct znode_topic *added)
 {
         json_t *list = json_array();
-        int32_t before = added->partitions[0].partition;
 
-        if (o->ambiguous)
-                (void)fprintf(stderr,
-                              "stepdown partitions: warning: --partitions is the number to add: topic %s had "
-                              "%d partitions and now has %d; use --total to give the total\n",
-                              o->topic, before, before + o->add);
         for (size_t i = 0; i < added->n_partitions; i++)
                 (void)json_array_append_new(list, partition_json(&added->partitions[i]));
         return topic_report(&o->where, o->topic, "adding partitions", KAFKA_NONE, WIRE_NULL_STR, list);
@@ -262,8 +255,6 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 return cli_usage(self, "specify the action: add");
         if (n > 1)
                 return cli_usage(self, "too many arguments");
-        if (o.ambiguous)
-                o.add = o.ambiguous;
         if (o.add && o.total)
                 return cli_usage(self, "specify either --total or --partition");
         if (!o.topic || (!o.add && !o.total)) {

@@ -39,11 +39,11 @@ static const struct cli_option options[] = {
         {"partitions", CLI_INT32, AT(partitions), "N",
          "create: number of partitions (default: the broker's num.partitions; with --zookeeper: 1)", 1,
          1000000},
-        {"partition", CLI_INT32, AT(partitions), "N", NULL, 1, 1000000},
+        {"partition", CLI_REJECTED, .arg = "--partitions"},
         {"replication-factor", CLI_INT32, AT(replication_factor), "N",
          "create: replication factor (default: the broker's default.replication.factor; with --zookeeper: 1)",
          1, 32767},
-        {"replica", CLI_INT32, AT(replication_factor), "N", NULL, 1, 32767},
+        {"replica", CLI_REJECTED, .arg = "--replication-factor"},
         {"replica-assignment-list", CLI_STRING, AT(assignment), "1:2,2:3",
          "create: broker IDs of each partition's replicas, the preferred leader first", 0, 0},
         {"config", CLI_LIST, AT(config), "KEY=VALUE,…", "create: topic configuration; may be repeated", 0, 0},
@@ -409,8 +409,7 @@ const struct cli_verb cli_verb_topics = {
         .summary = "list, describe, create and delete topics",
         .details =
                 "list prints one line per partition: topic, partition, leader, replicas, in-sync replicas.\n"
-                "describe adds the start offset, the end offset and the size of the leader's log.\n"
-                "create also accepts the old names --partition and --replica.",
+                "describe adds the start offset, the end offset and the size of the leader's log.",
         .examples = "stepdown topics create orders --partitions 12 --replication-factor 3\n"
                     "stepdown topics list --under-replicated-partitions",
         .options = options,

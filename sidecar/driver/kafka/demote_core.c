@@ -266,7 +266,7 @@ int step_follow_demotions(struct step *s)
                 return GO_ON;
         if (!s->did[STEP_WRITE_DEMOTIONS] && !s->did[STEP_WRITE_ORIGINALS]) {
                 s->not_before_ms = demotions_expire(&s->slot->demoted.brokers, step_cluster_time(s));
-                /* An earlier release will trim the last record that has the demotions. */
+                /* The last record that has the demotions will be trimmed. */
                 if (s->not_before_ms > 0 || s->slot->demoted.missing)
                         return write_demotions(s);
         }

@@ -2,9 +2,8 @@
  *
  *   {"brokers": DEMOTIONS, "changed_ms": MS, "orders": [[TOPIC, ID, [PARTITION, REPLICA, …], …], …]}
  *
- * A demotion can outlast the topic's retention, so every record repeats the original replica orders. Every
- * record of this release has the member. One without it was written by an earlier release, and the member of
- * the last record before it still applies. */
+ * A demotion can outlast the topic's retention, so every record repeats the original replica orders. If a
+ * stored record lacks the member, that of the last record before it still applies. */
 #pragma once
 
 #include "controller/model/demotion_core.h"
@@ -32,6 +31,5 @@ struct demoted_state {
 size_t original_order_bytes(const struct original_order *o, const struct original_order *previous);
 /* NULL: out of memory. */
 json_t *demoted_to_json(const struct demoted_state *d);
-/* @o may be NULL. An invalid member counts as missing, because earlier releases accept its record. -ENOMEM.
- */
+/* @o may be NULL. An invalid member counts as missing. -ENOMEM. */
 int demoted_from_json(const json_t *o, struct arena *arena, struct demoted_state *ret) must_check;

@@ -22,7 +22,7 @@
 #define TRIM_AT        320 /* records */
 #define TRIM_TO        256
 #define TRIM_DENIED_MS (INT64_C(6) * 3600 * 1000)
-#define LOOK_BACK      INT64_C(512) /* all that a topic has if an earlier release trims it */
+#define LOOK_BACK      INT64_C(512) /* no writer that omits the demotions keeps more */
 #define ELECTION_MS    2000         /* how long a read waits for a new leader */
 #define APPENDS        6            /* of one record, while it collides only with void ones */
 #define RETRY_MS       100
@@ -166,8 +166,8 @@ static int scan(struct kafka *k, int64_t from, int64_t to, struct slot_state *st
         return found;
 }
 
-/* An earlier release drops the demotions when it writes. Finds them in the records from @start on; those from
- * @to on have been read. */
+/* The last stored record may lack the demotions. Finds them in the records from @start on; those from @to on
+ * have been read. */
 static int recover_demotions(struct kafka *k, int64_t start, int64_t to)
 {
         struct slot_state *older = arena_alloc(&k->arena, 1, sizeof(*older));

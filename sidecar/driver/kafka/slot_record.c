@@ -286,7 +286,7 @@ static bool member_from_json(const struct member *m, const json_t *v, void *at)
         }
 }
 
-/* An invalid optional member must not void the record, because earlier releases would still accept it. */
+/* An optional member is one that stored records may lack, so an invalid one does not void the record. */
 static bool from_json(const struct member *members, const json_t *o, void *ret)
 {
         for (const struct member *m = members; m->key; m++) {
@@ -310,44 +310,15 @@ static json_t *order_to_json(const struct replica_order *o)
                          json_of_ids(o->after, o->n));
 }
 
-/* Two partners need none: one affects only ISRs and the other only the quorum. A departure restarts a
- * holder's lease, so the guard lasts for two. */
-static int add_guard(const struct slot_state *s, json_t *drains)
-{
-        struct slot_drain guard = {.id = "several-holders",
-                                   .reason = "several brokers are stopping; upgrade Stepdown to see them",
-                                   .broker = SLOT_GUARD_NODE,
-                                   .intent = STOP_INTENT_RESTART,
-                                   .registered = true,
-                                   .started_ms = SLOT_NOW,
-                                   .left_ms = SLOT_NOW,
-                                   .renewed_ms = SLOT_NOW};
-        int32_t holders = 0, brokers = 0;
-        bool concurrent = false;
-
-        for (const struct slot_drain *h = s->drains; h < s->drains + s->n_drains; h++) {
-                if (!slot_drain_is_open(h))
-                        continue;
-                holders++;
-                brokers += h->registered;
-                concurrent |= h->concurrent;
-                guard.lease_ms = MAX(guard.lease_ms, 2 * h->lease_ms + h->settle_ms + h->leaders_wait_ms);
-        }
-        if (holders < 2 || (holders == 2 && brokers == 1 && !concurrent))
-                return 0;
-        guard.lease_ms = MIN(guard.lease_ms, NUMBER_MAX);
-        return json_array_append_new(drains, to_json(drain_members, &guard));
-}
-
 char *slot_record_format(const struct slot_state *s, int64_t at, int64_t not_before_ms,
                          const struct replica_order *orders, size_t n_orders)
 {
         cleanup_with(json_decrefp) json_t *record = NULL;
         json_t *state = to_json(state_members, s), *drains = json_array(), *nodes = json_array();
         json_t *list = json_array();
-        int r = add_guard(s, drains);
+        int r = 0;
 
-        for (int32_t i = 0; i < s->n_drains && json_array_size(drains) < SLOT_HISTORY; i++)
+        for (int32_t i = 0; i < s->n_drains; i++)
                 r |= json_array_append_new(drains, to_json(drain_members, &s->drains[i]));
         for (int32_t i = 0; i < s->n_nodes; i++)
                 r |= json_array_append_new(nodes, to_json(node_members, &s->nodes[i]));
@@ -356,8 +327,9 @@ char *slot_record_format(const struct slot_state *s, int64_t at, int64_t not_bef
         r |= json_object_set_new(state, "drains", drains);
         r |= json_object_set_new(state, "nodes", nodes);
         r |= json_object_set_new(state, "demoted", demoted_to_json(&s->demoted));
-        record = json_pack("{s:i, s:I, s:I, s:o, s:o}", "version", VERSION, "at", (json_int_t)at,
-                           "not_before", (json_int_t)not_before_ms, "state", state, "orders", list);
+        record = json_pack("{s:i, s:s, s:I, s:I, s:o, s:o}", "version", VERSION, "release", STEPDOWN_VERSION,
+                           "at", (json_int_t)at, "not_before", (json_int_t)not_before_ms, "state", state,
+                           "orders", list);
         return record && r == 0 ? json_dumps(record, JSON_COMPACT) : NULL;
 }
 

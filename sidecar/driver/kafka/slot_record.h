@@ -1,17 +1,16 @@
 /* The records of the topic that holds a Kafka cluster's drain slot. No I/O.
  *
- *   {"version": 1, "at": OFFSET, "not_before": MS, "state": {…},
+ *   {"version": 1, "release": TEXT, "at": OFFSET, "not_before": MS, "state": {…},
  *    "orders": [[TOPIC, ID, PARTITION, BEFORE, AFTER], …]}
  *
  * A record is valid only if it landed at offset `at` and its append time is at least `not_before`. That turns
  * an append into a compare-and-set. The last valid record is the whole state; `orders` accumulate.
  *
- * Every drain without a verdict holds the slot. Earlier releases regard only the first drain as a holder, so
- * holders come first. They also drop the members that they do not know, so those are optional.
+ * Every drain without a verdict holds the slot, and holders come first. "release" is the writer's, and is
+ * optional.
  *
- * They would also free the slot when the first of several brokers is back. A record with several therefore
- * starts with a guard: a drain of node SLOT_GUARD_NODE, which never returns and outlasts their leases. It
- * exists only in the text of a record.
+ * A stored record with several holders may start with a drain of node SLOT_GUARD_NODE, as release 0.8 writes
+ * it. That is no holder, and readers skip it.
  *
  * The state's member "demoted" is defined in demoted_record.h. */
 #pragma once
@@ -24,7 +23,7 @@
 
 #define SLOT_HOST_SIZE   72
 #define SLOT_HISTORY     20
-#define SLOT_HOLDERS_MAX (SLOT_HISTORY - 1) /* leaves room for the guard */
+#define SLOT_HOLDERS_MAX (SLOT_HISTORY - 1) /* leaves room for SLOT_GUARD_NODE */
 #define SLOT_GUARD_NODE  INT32_MAX
 /* A time that readers replace with the record's append time, so that only the brokers' clocks count. */
 #define SLOT_NOW (-1)

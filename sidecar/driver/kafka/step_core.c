@@ -247,25 +247,14 @@ bool step_has_competitor(const struct step *s)
         return false;
 }
 
-/* An earlier release sees only the first of two partners, and may have granted the slot again. */
-static bool was_granted_twice(const struct slot_drain *h, const struct slot_drain *own)
-{
-        return h < own && h->registered == own->registered && !h->concurrent;
-}
-
 struct slot_drain *step_rival(const struct step *s, int32_t broker)
 {
-        const struct slot_drain *own = step_active_drain(s, broker);
-
-        slot_for_each_holder (h, s->slot) {
-                if (!still_counts(s, h))
-                        continue;
-                /* Otherwise a holder keeps its place, whoever asks about it. */
-                if (own && was_granted_twice(h, own))
+        /* A holder keeps its place, whoever asks about it. */
+        if (step_active_drain(s, broker))
+                return NULL;
+        slot_for_each_holder (h, s->slot)
+                if (still_counts(s, h) && step_competes(s, h, broker) && !step_may_join(s, h, broker))
                         return h;
-                if (!own && step_competes(s, h, broker) && !step_may_join(s, h, broker))
-                        return h;
-        }
         return NULL;
 }
 

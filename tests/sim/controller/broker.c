@@ -43,11 +43,13 @@ static void on_created(const struct zk_result *res, void *userdata)
 static void on_register(struct event *e)
 {
         struct broker *b = container_of(e, struct broker, registration);
-        char plaintext[] = "PLAINTEXT", host[] = "broker", path[ZNODE_PATH_SIZE];
+        char plaintext[] = "PLAINTEXT", host[] = "broker", admin[] = "http://broker:9644",
+             path[ZNODE_PATH_SIZE];
         struct znode_endpoint endpoint = {plaintext, plaintext, host, (uint16_t)b->id};
         cleanup_with(buf_donep) struct buf data = {0};
         int r = znode_broker_encode(&(struct znode_broker){.endpoints = &endpoint,
                                                            .n_endpoints = 1,
+                                                           .admin_endpoint = admin,
                                                            .min_insync_replicas = world.min_isr,
                                                            .first_epoch = b->first_epoch},
                                     &data);

@@ -4,7 +4,7 @@
  * controller's requests, and the cores of leaders, followers, transfers, write windows and roll calls.
  * Fake: ZooKeeper, the network, the logs, the settings, the code of broker/replica and broker/server that
  * connects those cores, and the stop hook.
- * Not simulated: disks and damage, older releases, and leaders that serve without a lease.
+ * Not simulated: disks and damage, Apache Kafka's brokers, and leaders that serve without a lease.
  *
  * plan.c draws a schedule from a seed, faults.c and operations.c stage it, and judge.c judges it. */
 #pragma once

@@ -92,7 +92,7 @@ class EntryPoints:
         record = self.new_directory() / "last-stop.json"
         process = self.case.spawn("sh", self.case.build / "hooks/execstop", "--config", self.case.config_of(broker),
                                   "--deadline", self.deadline, "--result-file", record, *args,
-                                  env=os.environ | service | {"STEPDOWN": self.case.build / "broker/cli/stepdown"},
+                                  env=os.environ | service | {"STEPDOWN": self.case.build / "sidecar/cli/stepdown"},
                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         return process, record
 

@@ -17,7 +17,7 @@ class DevCase(unittest.TestCase):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="stepdown-dev-"))).resolve()
         # Longer than a Unix socket's address, with characters that are special in YAML, log.dirs and the shell.
         self.dir = self.folder / ("it's a \"dir\", #1: $HOME " + "x" * 100)
-        self.stepdown = c.find_build() / "broker/cli/stepdown"
+        self.stepdown = c.find_build() / "sidecar/cli/stepdown"
         self.account = {}
         self.env = dict(os.environ)
         self.addCleanup(self.kill_leftovers)

@@ -49,7 +49,7 @@ class DriverCase(PageChecks):
 
     def command(self, broker, verb, *args):
         wait = [] if verb in ("drain", "roll", "doctor") else ["--timeout", self.timeout]
-        words = [self.build / "broker/cli/stepdown", verb, "--config", self.config_of(broker), "--json", *wait, *args]
+        words = [self.build / "sidecar/cli/stepdown", verb, "--config", self.config_of(broker), "--json", *wait, *args]
         return [str(word) for word in words]
 
     def cli(self, broker, *args):

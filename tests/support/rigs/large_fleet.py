@@ -77,7 +77,7 @@ class LargeFleet(contextlib.ExitStack):
         return process, lambda broker: api.evict(f"https://{address}/v1/admissions/{TOKEN}", broker)
 
     def command(self, node, *arguments):
-        return [self.build / "broker/cli/stepdown", *map(str, arguments), "--config", self.config(node)]
+        return [self.build / "sidecar/cli/stepdown", *map(str, arguments), "--config", self.config(node)]
 
     def run(self, node, *arguments):
         return subprocess.run(self.command(node, *arguments), capture_output=True, text=True, timeout=300, check=False)

@@ -14,7 +14,7 @@ SETTLE_S = 8
 
 
 def command(node, verb, *args):
-    return [str(a) for a in (node.build / "broker/cli/stepdown", verb, "--config", node.dir / "sidecar.yaml", *args)]
+    return [str(a) for a in (node.build / "sidecar/cli/stepdown", verb, "--config", node.dir / "sidecar.yaml", *args)]
 
 
 def stepdown(node, *args):

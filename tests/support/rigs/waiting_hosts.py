@@ -27,7 +27,7 @@ WatchdogSec=0
 
 
 class WaitingHosts(unittest.TestCase):
-    """Each test begins with three brokers in sync, a free slot, no stop records and `deadline.policy: block`.
+    """Each test begins with three brokers in sync, a free slot, no stop records and the default policy.
 
     A subclass supplies the attributes below, and set_up_hosts(), overview() and lose_controller().
     """
@@ -86,16 +86,13 @@ class WaitingHosts(unittest.TestCase):
             self.sh(i, f"systemctl stop {self.unit}")
         self.systemctl(i, "start")
 
-    def configure(self, policy="block", deadline_s=DEADLINE_S, extra=""):
+    def configure(self, deadline_s=DEADLINE_S, extra=""):
         """drain.reserve shortens the default deadline, which then still counts from the last progress."""
 
         def write(i):
             text = (self.cluster.root(i) / "root/installed.yaml").read_text()
-            self.assertIn("deadline.policy: block\n", text)
             self.sidecar_config(i).write_text(
-                text.replace("deadline.policy: block\n", f"deadline.policy: {policy}\n")
-                .replace("shutdown.detect: false\n", "") +
-                f"drain.reserve: {1800 - deadline_s}s\nhttp.listener: 127.0.0.1:9645\n"
+                f"{text}drain.reserve: {1800 - deadline_s}s\nhttp.listener: 127.0.0.1:9645\n"
                 f"no.controller.budget: {BUDGET_S}s\nbroker.silent.budget: {BUDGET_S}s\n{extra}")
             self.sh(i, f"systemctl restart {SIDECAR}")
 

@@ -25,7 +25,7 @@ OLD_TOOLS = {
     "ListTopicCommand": (["topics", "list"], {
         "zookeeper": "h:2181", "topic": "t", "under-replicated-partitions": None, "unavailable-partitions": None}),
     "CreateTopicCommand": (["topics", "create"], {
-        "zookeeper": "h:2181,i:2181", "topic": "t", "partition": "4", "replica": "2", "replica-assignment-list": "1:2"}),
+        "zookeeper": "h:2181,i:2181", "topic": "t", "replica-assignment-list": "1:2"}),
     "AddPartitionsCommand": (["partitions", "add"], {
         "zookeeper": "h:2181", "topic": "t", "partition": "4", "replica-assignment-list": "1:2"}),
     "ReassignPartitionsCommand": (["reassign"], {

@@ -81,24 +81,12 @@ static void an_unsafe_stop_waits_while_partitions_complete(void **state)
         assert_int_equal(roll.trouble, ROLL_UNSAFE);
 }
 
-static void under_an_earlier_controller_it_waits_and_names_the_possible_cause(void **state)
-{
-        (void)state;
-        begin(0, false);
-        look.reassigning = ROLL_UNKNOWN;
-        look.under_replicated = 1;
-        assert_false(checks_after(1));
-        assert_trouble(
-                "1 partition is not in sync; a reassignment can cause this: see stepdown reassign --list");
-}
-
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(new_copies_do_not_delay_the_check),
                 cmocka_unit_test(they_are_no_allowance_for_a_degraded_roll),
                 cmocka_unit_test(an_unsafe_stop_waits_while_partitions_complete),
-                cmocka_unit_test(under_an_earlier_controller_it_waits_and_names_the_possible_cause),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

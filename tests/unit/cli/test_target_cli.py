@@ -100,15 +100,15 @@ class TargetTest(SidecarCase):
         self.succeed("drain", "--wait", "--endpoints", self.alias)
         self.assertEqual(self.sidecar_state(), "drained")
 
-    def test_an_older_sidecar_is_bypassed(self):
+    def test_a_sidecar_that_names_no_cluster_is_bypassed(self):
         operations = []
 
-        class FakeOlderSidecar(socketserver.StreamRequestHandler):
+        class FakeSidecar(socketserver.StreamRequestHandler):
             def handle(self):
                 operations.append(json.loads(self.rfile.readline())["op"])
                 self.wfile.write(b'{"ok":false,"error":"unknown_op"}\n')
 
-        with socketserver.UnixStreamServer(self.dir + "/ctl.sock", FakeOlderSidecar) as server:
+        with socketserver.UnixStreamServer(self.dir + "/ctl.sock", FakeSidecar) as server:
             threading.Thread(target=server.serve_forever, daemon=True).start()
             self.succeed("drain", "1", "--wait", "--endpoints", self.other)
             server.shutdown()

@@ -113,7 +113,7 @@ class Topics(ClusterCase):
     def test_create(self):
         """R58, by the old names of the options."""
         self.broker.script(Metadata=METADATA, CreateTopics={"topics": [{"name": "t", "error_code": 0}]})
-        r = self.kafka("topics", "create", "--topic", "t", "--partition", 4, "--replica", 2, "--config", "k=v,l=w")
+        r = self.kafka("topics", "create", "--topic", "t", "--partitions", 4, "--replication-factor", 2, "--config", "k=v,l=w")
         self.expect(r, OK, "creation succeeded!\n", "")
         t = self.asked_once("CreateTopics")["topics"][0]
         self.assertEqual((t["name"], t["num_partitions"], t["replication_factor"], t["assignments"]), ("t", 4, 2, []))
@@ -139,15 +139,15 @@ class Topics(ClusterCase):
         why = "replication factor: 5 larger than available brokers: 3"
         self.broker.script(Metadata=METADATA,
                            CreateTopics={"topics": [{"name": "t", "error_code": 38, "error_message": why}]})
-        self.expect(self.kafka("topics", "create", "--topic", "t", "--replica", 5), FAILED, "",
+        self.expect(self.kafka("topics", "create", "--topic", "t", "--replication-factor", 5), FAILED, "",
                     f"creation failed because of {why}\n")
-        r = self.kafka("topics", "create", "--topic", "t", "--replica", 5, "--json")
+        r = self.kafka("topics", "create", "--topic", "t", "--replication-factor", 5, "--json")
         self.assertEqual(r.json, {"topic": "t", "result": "failed", "error": "INVALID_REPLICATION_FACTOR",
                                   "message": why})
 
     def test_create_through_zookeeper(self):
         root = self.zk.cluster(controller=None, topics=TOPICS)
-        r = self.zookeeper(root, "topics", "create", "--topic", "t", "--partition", 5, "--replica", 2)
+        r = self.zookeeper(root, "topics", "create", "--topic", "t", "--partitions", 5, "--replication-factor", 2)
         self.expect(r, OK, "creation succeeded!\n", "")
         made = self.zk.read(root + "/brokers/topics/t")
         self.assertEqual(sorted(made["partitions"]), ["0", "1", "2", "3", "4"])
@@ -171,7 +171,7 @@ class Topics(ClusterCase):
                 (("--topic", "a"), "topic a already exists"),
                 (("--topic", "x/y"), "topic name x/y is illegal"),
                 (("--topic", "d_e"), "topic d_e collides with existing topics: d.e"),
-                (("--topic", "t", "--replica", "4"), "replication factor: 4 larger than available brokers: 3"),
+                (("--topic", "t", "--replication-factor", "4"), "replication factor: 4 larger than available brokers: 3"),
                 (("--topic", "t", "--replica-assignment-list", "1:1"), "duplicate brokers in replica assignment: 1,1"),
                 (("--topic", "t", "--replica-assignment-list", "1:8"), "some specified brokers not available"),
                 (("--topic", "t", "--replica-assignment-list", "1:2,3"),
@@ -184,7 +184,7 @@ class Topics(ClusterCase):
 
     def test_a_topic_that_is_too_large_for_a_znode(self):
         root = self.zk.cluster(topics=TOPICS)
-        r = self.zookeeper(root, "topics", "create", "--topic", "huge", "--partition", 80000, "--replica", 3)
+        r = self.zookeeper(root, "topics", "create", "--topic", "huge", "--partitions", 80000, "--replication-factor", 3)
         self.expect(r, FAILED, "", f"stepdown topics: cannot write {root}/brokers/topics/huge in ZooKeeper: "
                                    "the data exceeds the znode size limit\n")
         self.assertEqual(self.zk.client.children(root + "/config/topics"), [])
@@ -233,13 +233,15 @@ class Topics(ClusterCase):
     def test_usage(self):
         for args, sentence in (((), "specify an action: list, describe, create or delete"), (("create",), "create requires a topic"),
                                (("list", "a", "b"), "too many arguments"),
-                               (("create", "--topic", "t", "--partition", "0"), "--partition cannot be '0': expected a number from 1 to 1000000")):
+                               (("create", "--topic", "t", "--partition", "4"), "no option --partition here; use --partitions"),
+                               (("create", "--topic", "t", "--replica=2"), "no option --replica here; use --replication-factor"),
+                               (("create", "--topic", "t", "--partitions", "0"), "--partitions cannot be '0': expected a number from 1 to 1000000")):
             with self.subTest(args=args):
                 self.expect(self.run_tool("topics", *args), USAGE, "", [sentence])
         for args, sentence in ((("--replica-assignment-list", "1:x"), "'1:x' is not of the form 1:2,2:3"),
                                (("--config", "k"), "'k' is not of the form"),
                                (("--config", "k=v", "--config", "l=w,"), "'l=w,' is not of the form"),
-                               (("--replica-assignment-list", "1:2", "--partition", "1"), "cannot be combined with a partition count")):
+                               (("--replica-assignment-list", "1:2", "--partitions", "1"), "cannot be combined with a partition count")):
             with self.subTest(args=args):
                 self.expect(self.kafka("topics", "create", "--topic", "t", *args), USAGE, "", [sentence])
 
@@ -313,6 +315,7 @@ class Partitions(ClusterCase):
         for args in (("--topic", "t"), ("--partition", "1")):
             self.expect(self.run_tool("partitions", "add", *args), USAGE, "",
                         ["only when the topic's data has no keys", "add requires a topic and --partition"])
+        self.expect(self.kafka("partitions", "add", "--topic", "t", "--partitions", "12"), USAGE, "", ["use --total N"])
         self.expect(self.kafka("partitions", "add", "--topic", "t", "--partition", "-1"), USAGE, "",
                     ["--partition cannot be '-1': expected a number from 1 to 1000000"])
 

@@ -167,7 +167,7 @@ class ZooKeeper:
         for b in brokers:
             self.client.make(f"{root}/brokers/ids/{b}", json.dumps(
                 {"version": 4, "host": "127.0.0.1", "port": port, "jmx_port": -1, "timestamp": "1700000000000",
-                 "endpoints": [f"PLAINTEXT://127.0.0.1:{port}"], "min_insync_replicas": 1,  # as Stepdown registers
+                 "endpoints": [f"PLAINTEXT://127.0.0.1:{port}"], "admin_endpoint": "http://127.0.0.1:1",  # as Stepdown registers
                  "listener_security_protocol_map": {"PLAINTEXT": "PLAINTEXT"}}).encode())
         if controller is not None:
             self.client.make(root + "/controller", json.dumps(

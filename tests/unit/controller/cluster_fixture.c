@@ -54,7 +54,7 @@ int64_t fixture_stop_timeout_ms;
 int64_t fixture_session_ms;
 int64_t fixture_rebalance_ms;
 int64_t fixture_take_up_ms;
-bool fixture_gate, fixture_keep_topics;
+bool fixture_gate, fixture_keep_topics, fixture_as_stepdown;
 int32_t fixture_min_isr = 1;
 
 struct cluster *cluster_new(void)
@@ -67,7 +67,7 @@ struct cluster *cluster_new(void)
         fixture_stop_timeout_ms = 60000;
         fixture_session_ms = SESSION_MS;
         fixture_rebalance_ms = fixture_take_up_ms = 0;
-        fixture_gate = fixture_keep_topics = false;
+        fixture_gate = fixture_keep_topics = fixture_as_stepdown = false;
         fixture_min_isr = 1;
         (void)snprintf(c->chroot, sizeof(c->chroot), "/cluster/%d", number++);
         (void)snprintf(connect, sizeof(connect), "%s%s", fixture_address(), c->chroot);
@@ -109,7 +109,8 @@ void node_register(struct node *n)
                                           .port = fake_broker_port(n->broker)};
         struct znode_broker info = {.endpoints = &endpoint,
                                     .n_endpoints = 1,
-                                    .admin_endpoint = admin,
+                                    .admin_endpoint = fixture_as_stepdown ? admin : NULL,
+                                    .min_insync_replicas = fixture_as_stepdown ? fixture_min_isr : 0,
                                     .timestamp_ms = clock_real_ms()};
 
         (void)snprintf(admin, sizeof(admin), "http://127.0.0.1:%d", 7000 + n->id);

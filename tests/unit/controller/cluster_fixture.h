@@ -44,6 +44,8 @@ extern int32_t fixture_min_isr;
 extern bool fixture_gate;
 /* delete.topic.enable=false, in controllers started from now on; after cluster_new(): not so. */
 extern bool fixture_keep_topics;
+/* The fake brokers send none of Stepdown's reports, so after cluster_new() they register as Apache Kafka. */
+extern bool fixture_as_stepdown;
 struct cluster *cluster_new(void);
 void cluster_free(struct cluster *c);
 enum node_kind { NODE_BROKER, NODE_CONTROLLER, NODE_PROXIED };

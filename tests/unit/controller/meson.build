@@ -18,7 +18,7 @@ foreach function : ['zk_multi', 'zk_children', 'zk_lease_valid', 'kclient_reques
 endforeach
 
 # Each of these starts a ZooKeeper of its own on a free port.
-foreach name : ['controller', 'drain', 'drain_history', 'foreign', 'health', 'in_flight', 'slot', 'telling', 'terms', 'tools']
+foreach name : ['controller', 'drain', 'drain_history', 'foreign', 'health', 'in_flight', 'slot', 'telling', 'terms', 'tools', 'unreported']
     test('controller/' + name,
         executable('test_controller_' + name, 'test_' + name + '.c', dependencies: cluster_fixture_dep,
             link_args: controller_wrap_args),

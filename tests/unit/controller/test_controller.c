@@ -117,6 +117,7 @@ static void the_first_broker_is_elected_and_counts_the_epoch_up(void **state)
         struct controller_location where;
 
         (void)state;
+        fixture_as_stepdown = true;
         node_start(c, 1, NODE_CONTROLLER);
         wait_active(c, 1);
 
@@ -436,7 +437,7 @@ static void a_deleted_topic_leaves_brokers_first_and_zookeeper_then(void **state
         assert_int_equal(drop_topic(c, "nothing", DEADLINE_MS), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
 }
 
-/* Like a broker of release 0.5, the fake one has no folder for deletion orders. */
+/* Like Apache Kafka, the fake one has no folder for deletion orders. */
 static void deletion_waits_for_a_broker_that_is_away(void **state)
 {
         const int32_t ids[] = {1, 2};
@@ -786,6 +787,7 @@ static void the_view_shows_brokers_topics_and_troubled_partitions(void **state)
         struct cluster_view *v;
 
         (void)state;
+        fixture_as_stepdown = true;
         cluster_start(c, 2);
         wait_live(c, 1, 2);
         assert_int_equal(make_topic(c, "pair", 2, 2, ids), KAFKA_NONE);

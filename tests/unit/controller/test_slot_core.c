@@ -381,7 +381,7 @@ static void an_empty_broker_does_not_end_a_cluster_shutdown(void **state)
         assert_true(slot_in_shutdown(s));
 }
 
-static void leadership_is_due_to_the_brokers_in_an_older_controllers_slot(void **state)
+static void leadership_is_due_to_the_brokers_in_a_slot_without_that_list(void **state)
 {
         static const char old[] = "{\"version\":1,\"holders\":[{\"broker\":1,\"epoch\":7}],"
                                   "\"ended\":[{\"broker\":1,\"epoch\":5},{\"broker\":2,\"epoch\":6}]}";
@@ -580,7 +580,7 @@ static void a_requeued_holder_waits_and_keeps_its_drain_id(void **state)
         assert_int_equal(take(2, "b"), SLOT_HELD);
 }
 
-static void an_older_controller_reads_a_later_deadline_for_a_caller_that_may_decline(void **state)
+static void the_znode_has_a_later_deadline_for_a_caller_that_may_decline(void **state)
 {
         cleanup_with(buf_donep) struct buf out = {0};
 
@@ -620,14 +620,14 @@ int main(void)
                 TEST(one_restart_among_stops_prevents_a_cluster_shutdown),
                 TEST(an_undecided_request_counts_once_it_becomes_a_stop),
                 TEST(an_empty_broker_does_not_end_a_cluster_shutdown),
-                TEST(leadership_is_due_to_the_brokers_in_an_older_controllers_slot),
+                TEST(leadership_is_due_to_the_brokers_in_a_slot_without_that_list),
                 TEST(a_takeover_is_recorded_with_who_and_why),
                 TEST(long_texts_are_cut_between_characters),
                 TEST(who_waits_hears_that_its_drain_is_undone),
                 TEST(forced_moves_stay_with_their_drain_across_sessions),
                 TEST(only_the_last_ended_drains_are_remembered),
                 TEST(a_requeued_holder_waits_and_keeps_its_drain_id),
-                TEST(an_older_controller_reads_a_later_deadline_for_a_caller_that_may_decline),
+                TEST(the_znode_has_a_later_deadline_for_a_caller_that_may_decline),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -76,6 +77,30 @@ static void a_whole_answer_is_taken(void **state)
         assert_int_equal(a.n_blocked, 1); /* the other one is only followed */
         assert_string_equal(a.blocked[0].topic, "t");
         assert_false(a.zookeeper_down);
+}
+
+static enum ruling_decision decision_without_ruling(const char *members)
+{
+        struct drain_answer a;
+        char body[200];
+
+        (void)snprintf(body, sizeof(body), "{\"broker\":1,\"drain_id\":\"d\",%s}", members);
+        assert_int_equal(parse(body, &a), 0);
+        return a.ruling.decision;
+}
+
+static void a_missing_ruling_can_delay_a_verdict_but_not_justify_one(void **state)
+{
+        (void)state;
+        assert_int_equal(decision_without_ruling("\"state\":\"draining\",\"leaders_remaining\":3"),
+                         RULING_GO);
+        assert_int_equal(decision_without_ruling("\"state\":\"draining\",\"leaders_remaining\":0"),
+                         RULING_NONE);
+        assert_int_equal(decision_without_ruling("\"state\":\"drained\",\"leaders_remaining\":0"),
+                         RULING_NONE);
+        assert_int_equal(
+                decision_without_ruling("\"state\":\"drained\",\"leaders_remaining\":0,\"isr_needed\":1"),
+                RULING_WAIT);
 }
 
 static void L1_a_missing_or_odd_count_is_never_zero(void **state)
@@ -277,6 +302,7 @@ int main(void)
                 cmocka_unit_test(a_whole_answer_is_taken),
                 cmocka_unit_test(L1_a_missing_or_odd_count_is_never_zero),
                 cmocka_unit_test(truncation_at_every_byte_is_refused),
+                cmocka_unit_test(a_missing_ruling_can_delay_a_verdict_but_not_justify_one),
                 cmocka_unit_test(no_drain_needs_no_counts),
                 cmocka_unit_test(affected_topics_are_named_counted_or_unknown),
                 cmocka_unit_test(either_word_for_a_lost_zookeeper_is_understood),

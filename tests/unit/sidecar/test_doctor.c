@@ -79,18 +79,17 @@ static void each_defect_of_a_unit_is_found(void **state)
                 {"{'KillSignal': 9}", NULL, "hook:failed "},
                 {"{'NeedDaemonReload': 1}", NULL, "hook:warning "},
                 {"{'NotifyAccess': 'none'}", NULL, "timeouts:failed "},
-                {"{'NotifyAccess': 'none'}", "drain.deadline=4min", ""},
+                {"{'NotifyAccess': 'none'}", "drain.deadline=4min", "timeouts:failed "},
                 {FILES("TimeoutStopSec=30min"), NULL, "timeouts:failed "},
                 {FILES("TimeoutSec=infinity"), NULL, "timeouts:failed "},
                 {FILES("TimeoutStopSec=0"), NULL, "timeouts:failed "},
                 {FILES("TimeoutStopSec=180"), NULL, ""},
                 {FILES(""), NULL, ""},
-                {"{'NotifyAccess': 'none', 'TimeoutStopUSec': 9000000000}", NULL, ""},
-                {"{'NotifyAccess': 'none', 'TimeoutStopUSec': 9000000000}", "deadline.policy=block",
-                 "timeouts:failed "},
-                {"{}", "deadline.policy=block", ""},
+                {"{'NotifyAccess': 'none', 'TimeoutStopUSec': 9000000000}", "deadline.policy=proceed", ""},
+                {"{'NotifyAccess': 'none', 'TimeoutStopUSec': 9000000000}", NULL, "timeouts:failed "},
+                {"{}", "deadline.policy=proceed", ""},
                 {"{}", "unsafe.policy=force", "timeouts:failed "},
-                {"{}", "drain.deadline=20s", "timeouts:warning "},
+                {"{}", "drain.deadline=20s", ""},
         };
 
         (void)state;
@@ -99,6 +98,9 @@ static void each_defect_of_a_unit_is_found(void **state)
                 assert_string_equal(judge(NULL), cases[i][2]);
                 assert_int_equal(findings_are_protected(&found), !strstr(cases[i][2], "failed"));
         }
+        given("{}", "drain.deadline=20s");
+        config.deadline_policy = DRAIN_PROCEED;
+        assert_string_equal(judge(NULL), "timeouts:warning ");
 }
 
 static void a_hook_that_cannot_do_its_work_fails(void **state)
@@ -262,15 +264,20 @@ static void a_set_limit_must_hold_the_queue_and_block_is_recommended(void **stat
                 int64_t turn_ms;
                 int warnings;
         } cases[] = {
-                {"deadline.policy=block", 240000, 0},      {NULL, 240000, 1},
-                {"drain.deadline=25min", 240000, 2},       {"drain.deadline=25min", 120000, 1},
-                {"stop.timeout=30min", 240000, 2},         {"drain.deadline=25min", QUEUE_UNKNOWN, 1},
+                {NULL, 240000, 0},
+                {"deadline.policy=proceed", 240000, 1},
+                {"drain.deadline=25min", 240000, 2},
+                {"drain.deadline=25min", 120000, 1},
+                {"stop.timeout=30min", 240000, 2},
+                {"drain.deadline=25min", QUEUE_UNKNOWN, 1},
                 {"drain.deadline=5min", QUEUE_UNKNOWN, 2},
         };
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
                 given("{}", cases[i].setting);
+                if (cases[i].setting)
+                        config.deadline_policy = DRAIN_PROCEED;
                 assert_string_equal(judge(NULL), "");
                 doctor_judge_queue(&config, &host,
                                    (struct queue_report){.nodes = 12, .turn_ms = cases[i].turn_ms}, &found);
@@ -325,13 +332,20 @@ static void missing_redundancy_warns_but_never_fails(void **state)
         doctor_judge_redundancy(&cluster, "", &found);
         assert_only_finding("zookeeper", FINDING_WARNING);
 
-        cluster.zookeeper_connect = NULL;
-        doctor_judge_redundancy(&cluster, "", &found);
-        assert_only_finding("zookeeper", FINDING_UNKNOWN);
-
         doctor_judge_redundancy(NULL, "timed out", &found);
         assert_int_equal(findings_count(&found, FINDING_UNKNOWN), 2);
         assert_true(findings_are_protected(&found));
+}
+
+static void a_controller_that_is_too_old_fails(void **state)
+{
+        (void)state;
+        found.n = 0;
+        doctor_judge_redundancy(&(struct cluster_doc){.zookeeper_connect = "a:1", .in_transit = DOC_UNKNOWN},
+                                "", &found);
+        assert_only_finding("release", FINDING_FAILED);
+        doctor_judge_redundancy(&(struct cluster_doc){0}, "", &found);
+        assert_only_finding("release", FINDING_FAILED);
 }
 
 static void an_admin_api_without_credentials_warns(void **state)
@@ -350,6 +364,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_teardown(a_failed_test_of_the_reload_or_the_login_fails, tear_down),
                 cmocka_unit_test(each_defect_of_a_unit_is_found),
+                cmocka_unit_test(a_controller_that_is_too_old_fails),
                 cmocka_unit_test(a_hook_that_cannot_do_its_work_fails),
                 cmocka_unit_test(the_drop_in_that_removes_the_hook_is_named),
                 cmocka_unit_test(the_hosts_processes_can_undo_the_protection),

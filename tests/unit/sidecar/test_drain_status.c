@@ -129,7 +129,7 @@ static void an_object_with_a_member_missing_is_refused(void **state)
                         continue;
                 copy = json_copy(o);
                 assert_int_equal(json_object_del(copy, key), 0);
-                /* Older sidecars and their records lack these. */
+                /* Stored records may lack these. */
                 if (list_has("intent,affected_topics,unprotected,forced_moves,records_at_risk,forecast,"
                              "ruling,ruling_cause,gap,queue,terms,blocked_seconds,"
                              "unreplicated_records,wait_exit,closed_exit,proof",
@@ -263,11 +263,13 @@ static void a_stop_is_unprotected_without_a_verdict_or_with_a_gap_in_it(void **s
         s.state = DRAIN_WAITING_SAFE;
         assert_null(drain_status_unprotected(&s));
         s.state = DRAIN_CLEARED;
+        assert_int_equal(drain_status_outcome(&s).gap, GAP_UNCHECKED);
+        s.ruling = drain_ruling_of_record(s.state, s.ruling);
         assert_null(drain_status_unprotected(&s));
         s.message[0] = '\0';
         s.ruling.gap = GAP_TOO_FEW_REPLICAS;
         assert_non_null(drain_status_unprotected(&s));
-        /* The record of an earlier release has no gap. */
+        /* A stored record may have no gap. */
         o = drain_status_to_json(&s);
         assert_int_equal(json_object_del(o, "gap"), 0);
         assert_int_equal(drain_status_from_json(o, &back), 0);

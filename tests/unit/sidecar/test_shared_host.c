@@ -294,19 +294,9 @@ static void only_what_waiting_can_change_delays_a_reboot(void **state)
                 host_stop_add_facts(&host.stop, &facts);
                 assert_int_equal(stop_ruling(&facts, (struct stop_policy){0}).decision, rows[i].decision);
                 assert_int_equal(stop_ruling(&facts, (struct stop_policy){0}).gap, rows[i].gap);
-                doctor_judge_shared_host(BROKER_KAFKA, &host, NULL, &f);
+                doctor_judge_shared_host(&host, NULL, &f);
                 assert_int_equal(findings_count(&f, rows[i].finding), 1);
         }
-}
-
-static void an_earlier_controller_does_not_protect_a_host_with_two_brokers(void **state)
-{
-        struct findings f = {0};
-
-        (void)state;
-        doctor_judge_shared_host(BROKER_STEPDOWN, &(struct host_report){.stop.n_neighbours = 1},
-                                 &(struct stop_facts){0}, &f);
-        assert_int_equal(findings_count(&f, FINDING_FAILED), 1);
 }
 
 static void invalid_parameters_are_rejected(void **state)
@@ -374,7 +364,6 @@ int main(void)
                 cmocka_unit_test(an_unreadable_configuration_may_be_that_of_a_node_without_an_address),
                 cmocka_unit_test(the_sidecar_of_another_cluster_is_ignored),
                 cmocka_unit_test(only_what_waiting_can_change_delays_a_reboot),
-                cmocka_unit_test(an_earlier_controller_does_not_protect_a_host_with_two_brokers),
                 cmocka_unit_test(invalid_parameters_are_rejected),
                 cmocka_unit_test(the_command_before_a_reboot_warns_unless_the_quorum_is_known_to_survive),
         };

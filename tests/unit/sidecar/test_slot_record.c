@@ -97,7 +97,7 @@ static void foreign_records_are_void_and_a_later_format_is_an_error(void **state
         assert_int_equal(parse("{\"version\":2,\"at\":0,\"not_before\":0}", 0, 1), -EPROTONOSUPPORT);
 }
 
-static void a_guard_precedes_several_holders_and_none_falls_out_of_the_history(void **state)
+static void no_holder_falls_out_of_the_history(void **state)
 {
         cleanup_with(freep) char *text = NULL;
 
@@ -108,7 +108,17 @@ static void a_guard_precedes_several_holders_and_none_falls_out_of_the_history(v
                         slot_release(&written, slot_held_by(&written, 9 + i), SLOT_UNDONE);
         }
         text = slot_record_format(&written, 0, 0, NULL, 0);
-        assert_non_null(strstr(text, "\"drains\":[{\"id\":\"several-holders\""));
+        assert_int_equal(parse(text, 0, 1), 1);
+        assert_non_null(slot_held_by(&parsed, 2));
+}
+
+static void a_stored_guard_is_no_holder(void **state)
+{
+        cleanup_with(freep) char *text = NULL;
+
+        (void)state;
+        slot_grant(&written, &(struct slot_drain){.broker = SLOT_GUARD_NODE});
+        text = slot_record_format(&written, 0, 0, NULL, 0);
         assert_int_equal(parse(text, 0, 1), 1);
         assert_non_null(slot_held_by(&parsed, 2));
         assert_null(slot_held_by(&parsed, SLOT_GUARD_NODE));
@@ -150,8 +160,8 @@ int main(void)
                 cmocka_unit_test_setup(another_clients_write_does_not_renew_the_lease, hold_slot),
                 cmocka_unit_test_setup(the_verdict_follows_from_the_progress_before_the_departure, hold_slot),
                 cmocka_unit_test_setup(a_saved_order_that_would_move_a_replica_is_dropped, hold_slot),
-                cmocka_unit_test_setup(a_guard_precedes_several_holders_and_none_falls_out_of_the_history,
-                                       hold_slot),
+                cmocka_unit_test_setup(no_holder_falls_out_of_the_history, hold_slot),
+                cmocka_unit_test_setup(a_stored_guard_is_no_holder, hold_slot),
                 cmocka_unit_test_setup(demotions_are_stored_and_invalid_ones_do_not_void_the_record,
                                        hold_slot),
                 cmocka_unit_test(foreign_records_are_void_and_a_later_format_is_an_error),
