@@ -91,7 +91,9 @@ class Container:
         return {"metadata.name": self.pod.name, "metadata.namespace": "default", "metadata.uid": self.pod.uid}[path]
 
     def environment(self):
-        env = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOSTNAME": self.pod.name}
+        # The hook recognizes a pod by the API server's host. This node has no API server, so its port is left out.
+        env = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOSTNAME": self.pod.name,
+               "KUBERNETES_SERVICE_HOST": "127.0.0.1"}
         for entry in self.spec.get("env", []):
             env[entry["name"]] = self._value(entry, env)
         return env
