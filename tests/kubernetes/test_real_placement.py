@@ -221,12 +221,12 @@ class Placement(unittest.TestCase):
         self.assertIn("set zookeeper.antiAffinity=preferred", rejection())
         self.assertIsNone(rejection(zookeeper={"image": "z", "antiAffinity": "preferred"}))
 
-    def test_a_reused_min_nodes_is_rejected_until_it_is_null(self):
+    def test_a_reused_min_nodes_is_rejected(self):
         site = Site(self.api, {}, is_zonal=False)
         self.helm(site, "install", release.build(release.LAST).parent / "manifests/helm/stepdown", minNodes=3)
-        reuse = (site, "upgrade", CHART, "--dry-run=server", "--reuse-values")
-        self.assertIn("replaced by antiAffinity", self.helm(*reuse).stderr)
-        accepted = self.helm(*reuse, "--set", "minNodes=null")
+        upgrade = (site, "upgrade", CHART, "--dry-run=server")
+        self.assertIn("replaced by antiAffinity", self.helm(*upgrade, "--reuse-values").stderr)
+        accepted = self.helm(*upgrade)
         self.assertEqual(accepted.returncode, 0, accepted.stderr)
 
     def test_preferred_leaves_no_pod_pending_and_uses_the_free_nodes(self):

@@ -169,7 +169,8 @@ class Interruptions(UpgradeCase):
         self.install(replicas=1, config={"default.replication.factor": 1, "min.insync.replicas": 1},
                      affinity={"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}})
         self.upgrade(podLabels={"team": "streams"})
-        self.assertIn("log.retention.hour", self.upgrade(check=False, roll={"automatic": False}, config=TYPO).stderr)
+        typo = self.upgrade(check=False, roll={"automatic": False}, config=self.values["config"] | TYPO)
+        self.assertIn("log.retention.hour", typo.stderr)
         self.upgrade(roll={"automatic": False}, extraVolumes=[{"name": "later", "configMap": {"name": "later"}}],
                      extraVolumeMounts=[{"name": "later", "mountPath": "/later"}],
                      sidecarConfig={"admin.token.file": "/later/token"})

@@ -8,7 +8,7 @@
 {{- end }}
 
 {{- if not (kindIs "invalid" .Values.minNodes) }}
-{{- fail "minNodes has been replaced by antiAffinity and zookeeper.antiAffinity: remove it, or set it to null if you reuse values; see \"Where pods run\" in docs/operating/kubernetes.md" }}
+{{- fail "minNodes has been replaced by antiAffinity and zookeeper.antiAffinity: remove it from your values file, and pass that file instead of --reuse-values; see \"Where pods run\" in docs/operating/kubernetes.md" }}
 {{- end }}
 {{- /* --reuse-values replaces the chart's defaults with those of the installed release. */}}
 {{- range $name, $value := dict "podSecurityContext" (include "stepdown.podSecurity" . | fromJson) "sidecarResources" .Values.sidecarResources
