@@ -104,7 +104,7 @@ static int parse_option(struct options *o, int argc, char **argv, int *at)
 static void print_help(void)
 {
         printf("usage: stepdown-sidecar [OPTIONS]\n\n"
-               "Drains a broker's partition leadership before it stops, for a graceful shutdown.\n\n"
+               "Makes a broker's stop wait until it is safe, for a graceful shutdown.\n\n"
                "options:\n");
         for (size_t i = 0; i < ARRAY_SIZE(option_rows); i++) {
                 const struct option_row *row = &option_rows[i];

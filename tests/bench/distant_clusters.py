@@ -86,7 +86,7 @@ class Stepdown(DistantCluster):
         self.zookeeper = self._zk("start", "--host", self.zookeeper_host, "--tick", "2000")
 
     def start(self):
-        self.up(config={"min.insync.replicas": 2, "zookeeper.session.timeout.ms": 6000})
+        self.up(config={"min.insync.replicas": 2})
 
 
 class StepdownWithEnsemble(UnpinnedCluster, Stepdown):

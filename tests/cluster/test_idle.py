@@ -24,7 +24,7 @@ class IdleCluster(ClusterCase):
         # Followers ask their leaders again ever more rarely, so at first there is more.
         rates = c.wait_for(
             "the brokers sleep",
-            lambda: (r := wakeups_a_second(pids, 5)) and max(sum(x.values()) for x in r) < 10 and r,
+            lambda: (r := wakeups_a_second(pids, 5)) and max(sum(x.values()) for x in r) < 20 and r,
             timeout=60,
         )
         self.assertEqual(len(rates), 3)

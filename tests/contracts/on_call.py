@@ -125,7 +125,8 @@ class OnCall:
         self.assertEqual(self.cli("partitions", "add", "grown", "--total", 3).stderr, "")
         self.await_partitions("grown", 3)
         self.assertIn("already has 3", self.cli("partitions", "add", "grown", "--total", 3, status=1).stderr)
-        self.assertIn("had 3 partitions and now has 7", self.cli("partitions", "add", "grown", "--partitions=4").stderr)
+        self.assertIn("use --total", self.cli("partitions", "add", "grown", "--partitions=4", status=64).stderr)
+        self.cli("partitions", "add", "grown", "--partition=4")
         self.await_partitions("grown", 7)
 
     def test_reassignments_are_listed(self):

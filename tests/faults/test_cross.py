@@ -23,7 +23,7 @@ REGRESSIONS = (
     "stop:queued:expire-this:3",  # the history omits lost records
     "sigterm:leads-nothing:zookeeper-down:1",  # the broker's own record omits an outage
 )
-# Release 0.7.0 fails each of these: the ISR shrinks under load, and the stop waits.
+# Without flow control, the ISR shrinks under these loads, and the stop waits.
 BUSY = ("stop:saturated:none:1", "roll:saturated-by-fifty:none:1", "restart:distant:none:1")
 
 

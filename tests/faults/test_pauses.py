@@ -12,7 +12,7 @@ import network
 from harness import ClusterCase
 from pause_judges import AttributedAcks, Settings
 
-# Release 0.4.0 loses records in such steps; in the second and third, only with some placements of the leaders.
+# Such steps can lose records; the second and third only with some placements of the leaders.
 SEEDS = {
     897: "stop_by_hook part=zookeeper-follower of=leader seconds=8",
     444: "restart_and_return part=zookeeper-follower of=leader seconds=8",

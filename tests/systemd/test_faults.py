@@ -53,6 +53,8 @@ class Sidecar(HostsCase):
         self.assertEqual(self.result(1)["verdict"], "drained")
 
     def test_a_sidecar_restarted_in_a_drain_leaves_when_the_drain_has_ended(self):
+        """Only a drain with a deadline delays the exit."""
+        self.rewrite(1, "sidecar.yaml", lambda text: text + "deadline.policy: proceed\n")
         stop = self.stop_that_waits(1)
         c.wait_for("the sidecar drains", lambda: "slot" in self.show(1, "StatusText", SIDECAR), interval=0.1)
         before = self.show(1, "MainPID", SIDECAR)

@@ -86,10 +86,9 @@ class Operations(HostsCase):
             for name in ("broker.yaml", "sidecar.yaml"):
                 self.rewrite(i, name, lambda before: "to: be written\n")
         self.addCleanup(self.restart_all)  # runs before the files are as they were, so it only stops
-        # The manual's configuration does not take simultaneous stops for a shutdown.
-        self.addCleanup(self.sh, 1, "stepdown drain --cluster-shutdown", check=False)
 
     def restart_all(self):
+        self.sh(1, "stepdown drain --cluster-shutdown")
         for i in self.cluster.ids:
             self.systemctl(i, "stop", "--no-block", BROKER, SIDECAR)
         for i in self.cluster.ids:

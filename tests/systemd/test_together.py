@@ -37,6 +37,8 @@ class Together(HostsCase):
 
     def test_all_stopped_at_once_end_within_one_budget_and_recover_nothing(self):
         """One drain's own budget is minutes; three in turn, each until the one before is back, would never end."""
+        for i in self.cluster.ids:
+            self.rewrite(i, "sidecar.yaml", lambda text: text + "shutdown.detect: true\n")
         stops = [self.in_background(i, "systemctl", "stop", BROKER) for i in self.cluster.ids]
         for stop in stops:
             self.join(stop)

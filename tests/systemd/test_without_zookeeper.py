@@ -15,7 +15,7 @@ class WithoutZooKeeper(HostsCase):
 
     def test_without_zookeeper_or_controller_a_stop_ends_within_its_own_budget(self):
         """L5: ZooKeeper answers nobody, and host 2 has no network besides. Neither is ever called drained."""
-        short = "no.controller.budget: 15s\nadmin.request.timeout: 2s\n"
+        short = "deadline.policy: proceed\nno.controller.budget: 15s\nadmin.request.timeout: 2s\n"
         for i in (1, 2):
             self.rewrite(i, "sidecar.yaml", lambda before: before + short)
             self.systemctl(i, "restart", SIDECAR)
