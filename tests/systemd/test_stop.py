@@ -128,6 +128,7 @@ class NobodyElse(HostsCase):
 
     def test_a_deadline_that_comes_first_is_visible_and_the_broker_stops_well(self):
         """systemctl stop says 0 all the same: Result and the record are the truth."""
+        self.rewrite(1, "sidecar.yaml", lambda before: before + "deadline.policy: proceed\n")
         self.drop_in(1, "[Service]\nExecStop=\nExecStop=/usr/bin/stepdown drain --wait --deadline=10s\n")
         self.assertEqual(self.systemctl(1, "stop", BROKER, check=False).returncode, 0)
         self.assertEqual(self.show(1, "Result"), "exit-code")

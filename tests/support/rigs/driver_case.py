@@ -17,7 +17,9 @@ from fakes.fake_nodes import FakeNodes
 
 DRIVERS = {"S": "stepdown", "K": "kafka", "R": "redpanda"}
 # With short.deadline at 0, a deadline of seconds behaves like the default one.
-SETTINGS = {"broker.unit": "", "admin.request.timeout": "15s", "admin.connect.timeout": "15s", "short.deadline": "0"}
+# The tables compare what each caller reports at its deadline, which a hook that blocks would never reach.
+SETTINGS = {"broker.unit": "", "admin.request.timeout": "15s", "admin.connect.timeout": "15s", "short.deadline": "0",
+            "deadline.policy": "proceed"}
 PATIENCE_S = 20
 
 
