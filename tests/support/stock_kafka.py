@@ -162,8 +162,10 @@ class Node(kafka_peer.KafkaBroker):
                               check=False)
 
     def begin_stop(self, *args, restart=True):
-        """What ExecStop= runs. The process prints the stop record."""
+        """What ExecStop= runs. The process prints the stop record, at the latest after a --deadline."""
         env = os.environ | {"SERVICE_RESULT": "success", "MAINPID": str(self.pid())}
+        if "--deadline" in args:
+            env["STEPDOWN_SIDECAR_DEADLINE_POLICY"] = "proceed"
         command = self.cli("drain", "--wait", "--json", *(["--restart"] if restart else []), *args)
         with open(self.dir / "execstop.log", "ab") as log:
             return subprocess.Popen(command, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log)
