@@ -28,7 +28,7 @@ class Recovery(HelmCase):
             Path(shutil.copy(cls.plane.build / program, root / folder)).chmod(0o755)
         (root / "tmp").mkdir()
         (root / "tmp").chmod(0o1777)
-        cls.plane.import_image(IMAGE, ["/bin/sh", "/bin/sleep", "/bin/tar"], root=root)
+        cls.plane.import_image(IMAGE, ["/bin/sh", "/bin/cat", "/bin/sleep", "/bin/tar"], root=root)
 
     def shell(self, script):
         r = subprocess.run(self.plane.enter("bash", "-ec", f"cd {self.dir}\n{script}"), stdin=subprocess.DEVNULL,

@@ -80,7 +80,7 @@ class Life(UpgradeCase):
         self.assert_no_loss(loads, writes_may_fail=True)
 
     def configuration(self, pod):
-        return self.kubectl("exec", pod, "-c", "broker", "--", "cat", "/etc/stepdown/broker.yaml")
+        return self.kubectl("exec", pod, "-c", "broker", "--", "cat", "/etc/stepdown/broker.yaml").stdout
 
     def fail_at_run_time_and_roll_back(self):
         before = self.uids()
@@ -102,6 +102,7 @@ class Life(UpgradeCase):
     def upgrade_while_a_broker_is_down(self):
         """No other broker stops until it has been repaired."""
         data = self.dir / "volumes" / self.namespace / "stepdown-1/data"
+        self.signal("stepdown-1", "SIGSTOP")  # otherwise it could exit over its directory before it is killed
         data.chmod(0)
         self.signal("stepdown-1", "SIGKILL")
         c.wait_for("the pod is not ready", lambda: not is_ready(self.brokers()["stepdown-1"]), 60, 1)
