@@ -388,8 +388,10 @@ static int start_drain(struct redpanda *p)
         const struct stop_request *ask = p->request->ask;
         int r;
 
-        if (ask->cluster_stop)
+        if (ask->cluster_stop) {
+                p->ruling.decision = RULING_GO; /* the operator has given up availability */
                 return respond_drain(p, "cluster_stop", 0, false);
+        }
         r = rule(p);
         if (r == 0 && stops_dead_broker(p))
                 return respond_drain(p, "cleared", 0, false);

@@ -18,7 +18,8 @@ def sources():
     return {
         str(path.relative_to(ROOT)): path.read_text(encoding="utf-8", errors="replace")
         for path in sorted(paths)
-        if path.is_file() and path.suffix not in (".svg", ".png", ".xz") and not {"corpus", "__pycache__"} & set(path.parts)
+        if path.is_file() and path.suffix not in (".svg", ".png", ".xz")
+        and not {"corpus", "__pycache__"} & set(path.parts)
     }
 
 

@@ -64,7 +64,10 @@ static bool is_hurried(const struct step *s)
 
 static struct step_reply state_reply(enum step_state state)
 {
-        return (struct step_reply){.kind = REPLY_STATE, .state = state};
+        /* A shutdown has given up availability, so it permits every stop. */
+        return (struct step_reply){.kind = REPLY_STATE,
+                                   .state = state,
+                                   .ruling.decision = state == STATE_CLUSTER_STOP ? RULING_GO : RULING_NONE};
 }
 
 static int wait_for(struct step *s, enum stop_cause cause, enum stop_gap gap)
