@@ -74,6 +74,12 @@ static void get_readyz(struct http_request *r)
                                                .endpoint = drain_run_broker_base(p->run),
                                                .broker = drain_run_status(p->run)->broker};
 
+        /* A probe that relies on this parameter must not take an unverified gate for a verified one. */
+        if (http_query(r, "verified")) {
+                http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request",
+                                 "/readyz has no parameter verified; run stepdown-sidecar --verify-gate");
+                return;
+        }
         /* The gate is ready as soon as it can respond, because Kafka's repair needs it. */
         if (sidecar_is_gate(p->config)) {
                 answer_ready(r, NULL);

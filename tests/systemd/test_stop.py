@@ -141,6 +141,7 @@ class NobodyElse(HostsCase):
     @tier("release")
     def test_a_drain_of_thirty_seconds_outlives_timeout_stop_sec_of_five(self):
         """The status shows how many leaders are left all the while; it ends by itself when a replica is back."""
+        self.rewrite(1, "sidecar.yaml", lambda before: before + "deadline.policy: proceed\n")
         self.drop_in(1, "[Service]\nTimeoutStopSec=5\n")
         start = time.monotonic()
         stop = self.in_background(1, "systemctl", "stop", BROKER)

@@ -5,6 +5,7 @@ import os
 import signal
 import subprocess
 import time
+from unittest import mock
 
 import cluster as c
 from stock_kafka import metadata
@@ -133,6 +134,8 @@ class ForecastChecks:
         """Called while the catch-up is moving."""
 
     def test_a_wait_has_a_forecast_that_is_unknown_then_measured_then_stalled(self):
+        # Only a stop with a deadline says when it is forced.
+        self.enterContext(mock.patch.dict(os.environ, STEPDOWN_SIDECAR_DEADLINE_POLICY="proceed"))
         viewer, waiter, behind = self.cluster.brokers
         throttle(self.cluster, self.cluster.brokers, 500_000)
         self.addCleanup(throttle, self.cluster, self.cluster.brokers, 10**12)

@@ -1,5 +1,7 @@
 test('cli/target', python, args: [files('test_target_cli.py'), cli_exe, sidecar_exe, fake_controller],
     env: test_support, suite: ['unit', 'slow'], timeout: 180)
+test('cli/outdated', python, args: [files('test_outdated_cli.py'), cli_exe, sidecar_exe, fake_controller],
+    env: test_support, suite: 'unit', timeout: 180)
 # In two parts, because the whole file would outlast all other unit tests.
 foreach name, pattern : {'drain': '*.test_[a-c]*', 'drain-rest': '*.test_[!a-c]*'}
     test('cli/' + name, python,

@@ -48,6 +48,8 @@ class ProbesTest(SidecarCase):
         self.sidecar()
         ready = lambda: self.get("/readyz")[0] == 200  # the sidecar does not wait long for the broker
         wait_until("ready", ready)
+        status, body, _ = self.get("/readyz?verified=true")
+        self.assertEqual((status, "--verify-gate" in body), (400, True), body)
         for change, why in (({"in_sync": False}, "catching up"), ({"lease_valid": False}, "fenced"),
                             ({"epoch": -1}, "not registered"), ({"broker_state": "stopping"}, "stopping")):
             self.state("PUT", **change)
