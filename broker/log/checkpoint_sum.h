@@ -1,9 +1,9 @@
 /* The checksum of a log directory's checkpoint, whose format has none, in `<checkpoint>.sum`
  * (log/checked_file.h): the checkpoint's modification time in nanoseconds, and its CRC-32C.
  *
- * Apache Kafka and operators change a checkpoint without its checksum. That changes the
- * modification time, which a storage fault does not, so the checksum applies only while the time matches.
- * One thread per checkpoint. */
+ * Apache Kafka and operators change a checkpoint without its checksum. That changes the modification time,
+ * which a storage fault does not, so the checksum applies only while the time matches. One thread per
+ * checkpoint. */
 #pragma once
 
 #include <stdbool.h>

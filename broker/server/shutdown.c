@@ -230,7 +230,7 @@ static void note_ruling(struct server *s, const struct controlled_shutdown_respo
 
         if (res->error_code != KAFKA_NONE && !lacks_turn)
                 return;
-        /* Apache Kafka's controller names no gap, and ours names none if it could not check the stop. */
+        /* Even a response without a gap counts the partitions that need this broker. */
         *ruling = (struct ruling){.decision = lacks_turn ? RULING_WAIT : RULING_GO,
                                   .gap = res->isr_needed > 0 ? GAP_UNSAFE : GAP_NONE};
         if (res->gap.len > 0) {

@@ -24,8 +24,8 @@ bool orphan_on_finding(struct orphan_evidence *e, enum orphan_finding finding, i
         /* One response could come from a coordinator that has just been replaced. */
         if (finding == ORPHAN_DISOWNED)
                 return now_ms - e->since_ms >= CONFIRM_MS;
-        /* The listing of Apache Kafka silently omits IDs that are moving between
-         * coordinators, so it counts only when the transaction has exceeded any timeout that it can have. */
+        /* The listing of Apache Kafka silently omits IDs that are moving between coordinators, so it
+         * counts only when the transaction has exceeded any timeout that it can have. */
         if (finding == ORPHAN_UNLISTED)
                 return now_ms - e->since_ms >= MAX(max_timeout_ms, CONFIRM_MS);
         return false;

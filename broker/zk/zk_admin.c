@@ -247,7 +247,6 @@ static void on_read(const struct zk_result *res, void *userdata)
                 v->mzxid = res->stat.mzxid;
                 v->has_data = res->data;
                 v->created_ms = res->stat.ctime_ms;
-                v->changed_ms = res->stat.mtime_ms;
                 v->n_children = res->stat.num_children;
                 if (!copy)
                         v->r = -ENOMEM;

@@ -32,7 +32,7 @@ struct zk_value {
         size_t len;
         int32_t version, cversion, n_children;
         bool has_data; /* false if it was created with none, which differs from an empty text */
-        int64_t czxid, mzxid, created_ms, changed_ms;
+        int64_t czxid, mzxid, created_ms;
 };
 /* Read many nodes, pipelined. Values live in @a. 0 when each was read or does not exist, else the first other
  * error. -EPERM means that all other reads have succeeded. */

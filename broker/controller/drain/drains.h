@@ -26,8 +26,8 @@ struct slot {
         int32_t version;
         struct list parked; /* drain_call: ControlledShutdown requests that wait for the slot */
         struct slot_op settle;
-        /* They have a znode of their own. An operation that changes
-         * next_demotions sets demotions_changed, and both znodes are then written together. */
+        /* They have a znode of their own. An operation that changes next_demotions sets demotions_changed,
+         * and both znodes are then written together. */
         struct demotions demotions, next_demotions;
         bool demotions_changed;
 };

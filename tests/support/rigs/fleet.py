@@ -86,6 +86,7 @@ class FleetChecks:
         process = m.begin_stop(self.cluster[broker])
         self.addCleanup(process.__exit__, None, None, None)
         self.addCleanup(m.stepdown, self.cluster[broker], "drain", "--undo")
+        self.addCleanup(process.kill)  # a hook that blocks would request its drain again
         return process
 
     def assert_admitted(self, process):
