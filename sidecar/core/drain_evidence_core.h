@@ -7,7 +7,8 @@
 /* @remaining: the cluster's last count of leaders, or DRAIN_UNKNOWN. The caller adds the forced moves. */
 struct stop_evidence drain_evidence(enum drain_phase state, enum drain_why why, struct ruling ruling,
                                     const struct stop_proof *proof, int32_t remaining);
-/* The ruling behind a @verdict that was read from a file. A live one without a ruling is unchecked. */
+/* The ruling behind a @verdict that another process has judged and recorded. For any other verdict, a missing
+ * ruling means that the stop is unchecked. */
 struct ruling drain_ruling_of_record(enum drain_phase verdict, struct ruling stored);
 /* The evidence in a stop @record of any release. Every member is optional. */
 struct stop_evidence drain_evidence_of_record(const json_t *record);

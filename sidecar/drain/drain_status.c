@@ -247,6 +247,9 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
         ret->terms = drain_terms_from_json(o);
         ret->proof = proof_from_json(o);
         ret->ruling = ruling_from_json(o);
+        /* A sidecar that states the gap has judged its verdict, even if it names no ruling. */
+        if (json_object_get(o, "gap"))
+                ret->ruling = drain_ruling_of_record(ret->state, ret->ruling);
         ret->unreplicated = unreplicated_from_json(o);
         ret->exit = exit_parse(json_get_text(o, "wait_exit"));
         text_copy(ret->closed_exit.text, sizeof(ret->closed_exit.text), json_get_text(o, "closed_exit"));

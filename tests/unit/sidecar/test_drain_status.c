@@ -264,7 +264,18 @@ static void a_stop_is_unprotected_without_a_verdict_or_with_a_gap_in_it(void **s
         assert_null(drain_status_unprotected(&s));
         s.state = DRAIN_CLEARED;
         assert_int_equal(drain_status_outcome(&s).gap, GAP_UNCHECKED);
-        s.ruling = drain_ruling_of_record(s.state, s.ruling);
+        o = drain_status_to_json(&s);
+        assert_int_equal(drain_status_from_json(o, &back), 0);
+        assert_int_equal(drain_status_outcome(&back).gap, GAP_UNCHECKED);
+        /* So a sidecar of release 0.8 reports the stop of a single Kafka node. */
+        assert_int_equal(json_object_update_new(o, json_pack("{s:n, s:n}", "gap", "unprotected")), 0);
+        assert_int_equal(drain_status_from_json(o, &back), 0);
+        assert_null(drain_status_unprotected(&back));
+        assert_int_equal(json_object_del(o, "gap"), 0);
+        assert_int_equal(drain_status_from_json(o, &back), 0);
+        assert_int_equal(drain_status_outcome(&back).gap, GAP_UNCHECKED);
+        json_decref(o);
+        s.ruling.decision = RULING_GO;
         assert_null(drain_status_unprotected(&s));
         s.message[0] = '\0';
         s.ruling.gap = GAP_TOO_FEW_REPLICAS;
