@@ -134,16 +134,6 @@ class Chart(unittest.TestCase):
         self.assertEqual(*(rendering.objects(template(EVERYTHING, "prod", *options).stdout)
                            for options in ((), ("--is-upgrade",))))
 
-    def test_the_check_starts_without_what_the_upgrade_may_create(self):
-        extra = {"extraEnv": [{"name": "A", "valueFrom": {"configMapKeyRef": {"name": "a", "key": "a"}}}],
-                 "extraVolumes": [{"name": "b", "projected": {"sources": [{"secret": {"name": "b"}}]}},
-                                  {"name": "c", "secret": {"secretName": "c", "optional": True}}],
-                 "extraVolumeMounts": [{"name": name, "mountPath": f"/{name}"} for name in "bc"]}
-        pods = {d["metadata"]["name"].split("-")[1]: d["spec"]["template"]["spec"]
-                for d in self.render(EVERYTHING | extra) if d["kind"] == "Job"}
-        self.assertEqual(pods["check"]["containers"][0]["args"], ["BROKER_PASSWORD", "A", "/etc/stepdown-tls", "/b"])
-        self.assertEqual(*(str(pods[job]).count("'optional'") + more for job, more in (("check", 0), ("roll", 4))))
-
     def test_the_budget_allows_concurrent_stops_only_behind_the_gate(self):
         for gate, budget in ((True, 3), (False, 1)):
             values = {"config": {"drain.slot.max.unavailable": 3}, "evictionGate": {"enabled": gate}}
@@ -212,10 +202,10 @@ class Chart(unittest.TestCase):
         values = {"replicas": 5, "roll": {"automatic": False}, "storage": {"size": "1Ti"}}
         self.assertEqual(self.pod(values), self.pod({}))
 
-    def test_a_stopped_cluster_and_a_manual_one_have_no_roll(self):
-        for values, jobs in (({}, ["check", "roll", "shutdown"]),
-                             ({"roll": {"automatic": None}}, ["check", "roll", "shutdown"]),
-                             ({"roll": {"automatic": False}}, ["check", "shutdown"]), ({"replicas": 0}, [])):
+    def test_the_only_job_is_the_roll_unless_the_cluster_is_stopped_or_manual(self):
+        """`kubectl apply` would run any other, and the hook of an uninstallation shuts the cluster down."""
+        for values, jobs in (({}, ["roll"]), ({"roll": {"automatic": None}}, ["roll"]),
+                             ({"roll": {"automatic": False}}, []), ({"replicas": 0}, [])):
             self.assertCountEqual([d["metadata"]["name"].split("-")[1] for d in self.render(EVERYTHING | values)
                                    if d["kind"] == "Job"], jobs)
 
@@ -247,12 +237,12 @@ class Chart(unittest.TestCase):
                  "extraVolumeMounts": [{"name": "x", "mountPath": "/x"}]}
         readers = []
         for d in self.render(LIKE_OVERLAYS | extra):
-            if d["kind"] in ("StatefulSet", "Job") and "shutdown" not in d["metadata"]["name"]:
+            if d["kind"] in ("StatefulSet", "Job"):
                 pod = d["spec"]["template"]["spec"]
                 self.assertIn(extra["extraVolumes"][0], pod["volumes"])
                 readers += [x["name"] for x in pod["containers"] + pod.get("initContainers", [])
                             if extra["extraEnv"][0] in x["env"] and extra["extraVolumeMounts"][0] in x["volumeMounts"]]
-        self.assertCountEqual(readers, ["broker", "sidecar", "check", "roll"])
+        self.assertCountEqual(readers, ["broker", "sidecar", "roll"])
 
     def test_a_key_that_the_chart_also_sets_is_accepted_if_it_takes_effect(self):
         pod = self.pod({"config": {"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512",
@@ -285,13 +275,13 @@ class Chart(unittest.TestCase):
         for d in filter(None, yaml.safe_load_all(subprocess.check_output(["helm", "template", parent]))):
             self.assertEqual(d["metadata"]["labels"]["team"], "a")
             if d["kind"] == "ServiceAccount":
-                self.assertEqual(d["metadata"]["annotations"]["role"], "b")
+                self.assertEqual(d["metadata"]["annotations"], {"role": "b"})
             if pod := d.get("spec", {}).get("template"):
                 self.assertEqual(pod["metadata"]["labels"]["team"], "a")
                 self.assertNotIn("team", str(d["spec"].get("selector")))
                 cpus += [x["resources"]["limits"]["cpu"]
                          for x in pod["spec"]["containers"] + pod["spec"].get("initContainers", [])]
-        self.assertEqual(cpus, ["3"] * 9)
+        self.assertEqual(cpus, ["3"] * 7)
 
     def test_bad_values_are_explained(self):
         for values, message in (

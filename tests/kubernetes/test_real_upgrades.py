@@ -194,16 +194,16 @@ class Rendered(UpgradeCase):
         job = self.apply_rendered(self.values)
         return self.wait_job(job, outcome) if job else ""
 
-    def test_the_hook_of_an_uninstallation_stops_no_broker(self):
-        path = self.client.dir / "rendered.yaml"
-        path.write_text(self.run_helm("template", "stepdown", self.chart, "-f", self.values_file(self.values)).stdout)
-        applied = self.kubectl("apply", "--server-side", "--field-manager=helm-pipeline", "-f", path, "-o", "name")
-        job = next(name for name in applied.stdout.split() if "stepdown-shutdown-" in name)
-        self.wait_job(job)
+    def test_a_revert_to_the_revision_that_helm_has_rolled_repairs_a_pod(self):
+        """Helm keeps that revision's finished Job, which `kubectl apply` would not run again."""
+        self.values |= {"evictionGate": {"enabled": False}}
+        self.install()
+        self.upgrade()
+        good = self.values["config"]
+        self.apply(outcome="failed", config=good | TYPO)
+        self.kubectl("delete", "pod", "stepdown-1")
+        self.apply(config=good)
         self.wait_brokers(3)
-        self.kubectl("delete", job)
-        self.kubectl("apply", "--server-side", "--field-manager=helm-pipeline", "-f", path)
-        self.assertIn("the brokers keep running", self.wait_job(job))
 
     def test_rendered_manifests_roll(self):
         self.apply()

@@ -148,14 +148,14 @@ static void await(struct job *j, enum job_wait (*step)(struct job *j))
 
 static bool expire(struct job *j)
 {
-        json_auto_t *own = NULL, *patch = NULL, *patched = NULL;
+        json_auto_t *patch = json_pack("{s:{s:i}}", "spec", "ttlSecondsAfterFinished", JOB_EXPIRY_S);
+        json_auto_t *own = NULL, *patched = NULL;
         char resource[80];
 
         (void)snprintf(resource, sizeof(resource), "jobs/%.63s", j->name);
         own = call(j, "GET", "apis/batch", resource, NULL);
-        if (!own)
-                return false;
-        patch = json_pack("{s:{s:i}}", "spec", "ttlSecondsAfterFinished", job_expiry_s(own));
+        if (!own || job_is_hook(own))
+                return own != NULL;
         patched = call(j, "PATCH", "apis/batch", resource, patch);
         return patched != NULL;
 }

@@ -69,16 +69,13 @@ enum job_ending job_judge_ending(const char *name, bool has_succeeded, const str
         return has_succeeded || is_superseded ? JOB_EXPIRES : JOB_STAYS;
 }
 
-int job_expiry_s(const json_t *job)
+bool job_is_hook(const json_t *job)
 {
         const json_t *fields = json_object_get(json_object_get(job, "metadata"), "managedFields");
 
-        for (size_t i = 0; i < json_array_size(fields); i++) {
-                const char *manager = json_get_text(json_array_get(fields, i), "manager");
-
-                /* These replace a hook whenever they apply a revision, so its log can stay. */
-                if (strstr(manager, "helm") || strstr(manager, "argocd"))
-                        return JOB_HOOK_EXPIRY_S;
-        }
-        return JOB_EXPIRY_S;
+        for (size_t i = 0; i < json_array_size(fields); i++)
+                if (strstr(json_get_text(json_array_get(fields, i), "manager"), "argocd"))
+                        return true;
+        /* The chart sets this only if Helm itself installs it. */
+        return json_object_get(json_object_get(job, "spec"), "ttlSecondsAfterFinished");
 }

@@ -4,8 +4,7 @@
 
 #include "cli/roll/pod_plan_core.h"
 
-#define JOB_EXPIRY_S      10
-#define JOB_HOOK_EXPIRY_S (7 * 24 * 3600)
+#define JOB_EXPIRY_S 10
 
 /* In the order in which they are checked. */
 enum job_wait {
@@ -48,5 +47,5 @@ enum job_ending {
 /* @before is the StatefulSet as the Job @name began its roll; zeroed if it has not. */
 enum job_ending job_judge_ending(const char *name, bool has_succeeded, const struct kube_set *before,
                                  const struct kube_set *now);
-/* How long @job stays after JOB_EXPIRES, which depends on the tool that has created it. */
-int job_expiry_s(const json_t *job);
+/* Whether the tool that has created @job replaces it whenever it applies a revision. */
+bool job_is_hook(const json_t *job);

@@ -178,23 +178,6 @@ static void only_a_job_that_has_failed_by_itself_stays(void **state)
         assert_int_equal(job_judge_ending("a", false, &own, &reverted), JOB_REPEATS);
 }
 
-static int expiry_s(const char *manager)
-{
-        json_auto_t *job = json_pack("{s:{s:[{s:s}, {s:s}]}}", "metadata", "managedFields", "manager",
-                                     "kube-controller-manager", "manager", manager);
-
-        return job_expiry_s(job);
-}
-
-static void only_a_hook_keeps_its_log(void **state)
-{
-        (void)state;
-        assert_int_equal(expiry_s("helm"), JOB_HOOK_EXPIRY_S);
-        assert_int_equal(expiry_s("helm-controller"), JOB_HOOK_EXPIRY_S);
-        assert_int_equal(expiry_s("argocd-controller"), JOB_HOOK_EXPIRY_S);
-        assert_int_equal(expiry_s("kubectl-client-side-apply"), JOB_EXPIRY_S);
-}
-
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -208,7 +191,6 @@ int main(void)
                 cmocka_unit_test(each_wait_of_a_job_has_its_own_clock),
                 cmocka_unit_test(an_ensemble_is_whole_when_every_pod_is_current_and_ready),
                 cmocka_unit_test(only_a_job_that_has_failed_by_itself_stays),
-                cmocka_unit_test(only_a_hook_keeps_its_log),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,9 +1,6 @@
-{{- /* `kubectl apply` knows no hooks and creates this Job too, which scripts/shut-down recognizes. */}}
-{{- if gt (int .Values.replicas) 0 }}
-{{- include "stepdown.imply" . }}
-{{- $name := print "stepdown-shutdown-" (include "stepdown.jobSuffix" .) }}
-{{- $hook := dict "helm.sh/hook" "pre-delete" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded"
-  "argocd.argoproj.io/hook" "Skip" }}
+{{- /* `kubectl apply` knows no hooks, so rendered manifests must not have this one. */}}
+{{- if and (include "stepdown.seesCluster" .) (gt (int .Values.replicas) 0) }}
+{{- $hook := dict "helm.sh/hook" "pre-delete" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{- $labels := dict "app.kubernetes.io/name" "stepdown-upgrade" "app.kubernetes.io/component" "shutdown" }}
 {{- /* A failed installation may lack the other accounts. */}}
 apiVersion: v1
@@ -23,8 +20,7 @@ metadata:
   annotations: {{ toJson $hook }}
 rules:
   - {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [stepdown], verbs: [patch]}
-  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [stepdown], verbs: [get]}
-  - {apiGroups: [batch], resources: [jobs], verbs: [get]}
+  - {apiGroups: [batch], resources: [jobs], resourceNames: [stepdown-shutdown], verbs: [get]}
   - {apiGroups: [""], resources: [pods], verbs: [list]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -41,7 +37,7 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}
+  name: stepdown-shutdown
   namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "stepdown.labels" (list . $labels) }}
   annotations: {{ merge (dict "helm.sh/hook-weight" "1") $hook | toJson }}
@@ -61,7 +57,6 @@ spec:
           image: {{ quote .Values.image }}
           command: [/bin/bash, -euc, {{ include "stepdown.script" (list . "call-api" "shut-down") }}]
           env:
-            - {name: JOB, value: {{ $name }}}
             - {name: POD_NAMESPACE, value: {{ quote .Release.Namespace }}}
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: {{ include "stepdown.containerSecurity" . }}

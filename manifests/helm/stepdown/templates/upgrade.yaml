@@ -7,7 +7,7 @@ metadata:
   {{- include "stepdown.commonLabels" $ }}
   {{- include "stepdown.accountAnnotations" . }}
 automountServiceAccountToken: false
-{{- $jobs := list "check" }}
+{{- $jobs := ternary (list "check") list (not (empty (include "stepdown.seesCluster" .))) }}
 {{- if include "stepdown.rolls" . }}
 {{- $jobs = append $jobs "roll" }}
 ---
@@ -66,9 +66,7 @@ spec:
       ports: [{port: 9644}]
 {{- end }}
 
-{{- /* Argo CD has no hook for upgrades alone, and begins no other sync while one is pending. */}}
-{{- $before := dict "helm.sh/hook" "pre-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded"
-  "argocd.argoproj.io/hook" "Skip" }}
+{{- $before := dict "helm.sh/hook" "pre-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{- /* Stopping the cluster is the way out of several faults, so it must depend on no Job. */}}
 {{- range $job := ternary $jobs list (gt (int .Values.replicas) 0) }}
 {{- $rolls := eq $job "roll" }}
@@ -136,7 +134,10 @@ spec:
   {{- if $rolls }}
   backoffLimit: 4
   activeDeadlineSeconds: {{ ($.Values.roll).deadlineSeconds | default (mul 3600 $.Values.replicas) | int }}
-  {{- /* The Job sets ttlSecondsAfterFinished itself, by its result and by the tool that has created it. */}}
+  {{- /* Otherwise the Job sets this itself, by its result. */}}
+  {{- if include "stepdown.seesCluster" $ }}
+  ttlSecondsAfterFinished: 604800
+  {{- end }}
   podFailurePolicy:
     rules:
       - {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
@@ -164,7 +165,7 @@ spec:
         - name: {{ $job }}
           image: {{ quote $.Values.image }}
           {{- if $rolls }}
-          command: [/bin/bash, -euc, {{ include "stepdown.script" (list $ "check-config" "run-roll") }}, roll]
+          command: [/bin/bash, -euc, {{ include "stepdown.script" (list $ "call-api" "check-config" "run-roll") }}, roll]
           {{- else }}
           command: [/bin/bash, -euc, {{ include "stepdown.script" (list $ "check-config" "run-check") }}, check]
           {{- end }}
