@@ -20,7 +20,8 @@ class Maintenance(m.ReturnChecks, m.ForecastChecks, PageChecks, StockKafkaCase):
 
     def sidecar_settings(self, _node):
         """The roll's test demotes its broker, so that replica orders must be restored too."""
-        return {"drain.slot.settle": f"{m.SETTLE_S}s", "stop.mode": "drain" if "roll" in self.id() else "clear"}
+        return {"drain.slot.settle": f"{m.SETTLE_S}s", "drain.slot.leaders.wait": "2min",
+                "stop.mode": "drain" if "roll" in self.id() else "clear"}
 
     def check_other_views(self, waiter, _behind):
         url = f"http://127.0.0.1:{waiter.settings['http']}/"

@@ -196,13 +196,11 @@ class Rendered(UpgradeCase):
 
     def test_a_revert_to_the_revision_that_helm_has_rolled_repairs_a_pod(self):
         """Helm keeps that revision's finished Job, which `kubectl apply` would not run again."""
-        self.values |= {"evictionGate": {"enabled": False}}
-        self.install()
+        self.install(config={}, evictionGate={"enabled": False})
         self.upgrade()
-        good = self.values["config"]
-        self.apply(outcome="failed", config=good | TYPO)
+        self.apply(outcome="failed", config=TYPO)
         self.kubectl("delete", "pod", "stepdown-1")
-        self.apply(config=good)
+        self.apply(config={})
         self.wait_brokers(3)
 
     def test_rendered_manifests_roll(self):
