@@ -106,7 +106,7 @@ class Security(StockKafkaCase):
         node = self.cluster[1]
         node.kill_sidecar()
         node.configure_sidecar({"bootstrap.servers": self.servers(), "client.properties": str(self.login("sidecar")),
-                                "stop.mode": "drain"})
+                                "stop.mode": "drain", "deadline.policy": "proceed"})
         node.start_sidecar()
         orders = self.cluster.orders()
         for command, named, right in (

@@ -15,6 +15,7 @@ from secure_cluster import write_properties
 from stock_kafka import SLOT_TOPIC, Node, StockKafka, StockKafkaCase, metadata, result_of
 
 TIER = "release"
+PROCEED = {"deadline.policy": "proceed"}  # for the verdict of a stop that gives up
 
 
 def doctor(node):
@@ -74,7 +75,7 @@ class Verdicts(StockKafkaCase):
         node, down = self.cluster[1], self.cluster[3]
         self.remove_topic_afterwards("ops.slot")
         self.cluster.add_topic("ops.slot", 1)
-        self.cluster.use_sidecars({"drain.slot.topic": "ops.slot"})
+        self.cluster.use_sidecars(PROCEED | {"drain.slot.topic": "ops.slot"})
         r = node.stepdown("check", 1)
         self.assertEqual((r.returncode, "set message.timestamp.type=LogAppendTime" in r.stdout), (80, True), r)
         self.assertEqual(doctor(node)["slot"]["result"], "failed")
@@ -96,7 +97,7 @@ class Verdicts(StockKafkaCase):
         node = self.cluster[1]
         self.remove_topic_afterwards("a_b")
         self.cluster.add_topic("a_b", 1)
-        self.cluster.use_sidecars({"drain.slot.topic": "a.b"})
+        self.cluster.use_sidecars(PROCEED | {"drain.slot.topic": "a.b"})
         r = node.stepdown("check", 1)
         self.assertEqual((r.returncode, "collides" in r.stdout), (80, True), r)
         self.assertIn("collides", doctor(node)["slot"]["message"])
@@ -114,7 +115,7 @@ class Verdicts(StockKafkaCase):
     def test_too_few_replicas_are_reported_and_refuse_fails_the_stop(self):
         self.remove_topic_afterwards("tight")
         self.cluster.add_topic("tight", 1, min_insync_replicas=3)
-        self.cluster.use_sidecars(lambda node: {"unsafe.policy": "refuse"} if node.id == 2 else {})
+        self.cluster.use_sidecars(lambda node: PROCEED | {"unsafe.policy": "refuse"} if node.id == 2 else {})
         self.assertEqual(doctor(self.cluster[2])["layout"]["result"], "failed")
         for node, verdict in ((2, "incomplete"), (1, "cleared")):
             record = result_of(self.cluster[node].begin_stop())
@@ -257,6 +258,7 @@ class Migration(StockKafkaCase):
 
     def test_no_stop_is_safe_without_the_controller(self):
         voter, node = self.cluster.voter, self.cluster[1]
+        self.cluster.use_sidecars(PROCEED)
         voter.start(wait=False)
         c.wait_for("Metadata names a random controller",
                    lambda: len({self.cluster.overview().get("controller") for _ in range(8)} & {1, 2, 3}) == 3, 180)
