@@ -37,7 +37,7 @@ def assert_same_as_template(case: unittest.TestCase, helm: Callable[..., str], r
     values.write_text(helm("get", "values", release, "--output=json"))
     installed = objects(helm("get", "manifest", release) + helm("get", "hooks", release))
     rendered = objects(helm("template", release, chart, "--values", values))
-    if chart.name == "stepdown":
+    if release == "stepdown":
         installed = without_helms_own(installed)
     case.assertCountEqual(installed, rendered)
     for name, document in rendered.items():
