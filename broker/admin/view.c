@@ -86,6 +86,8 @@ static int put_partition(struct buf *out, const struct cluster_partition *p)
                 r = put_ints(out, "isr", p->isr, p->n_isr);
         if (r == 0 && p->n_awaited > 0)
                 r = put_ints(out, "awaited_brokers", p->awaited, p->n_awaited);
+        if (r == 0 && p->logs_missing)
+                r = buf_append_str(out, ",\"logs_missing\":true");
         return r < 0 ? r : buf_append_str(out, "}");
 }
 
@@ -99,8 +101,9 @@ static json_t *waiting_json(const struct cluster_view *v)
 
                 for (int32_t k = 0; k < p->n_awaited; k++)
                         (void)json_array_append_new(brokers, json_integer(p->awaited[k]));
-                (void)json_array_append_new(list, json_pack("{s:s, s:i, s:o}", "topic", p->topic, "partition",
-                                                            (int)p->partition, "awaited_brokers", brokers));
+                (void)json_array_append_new(list, json_pack("{s:s, s:i, s:o, s:b}", "topic", p->topic,
+                                                            "partition", (int)p->partition, "awaited_brokers",
+                                                            brokers, "logs_missing", p->logs_missing));
         }
         return list;
 }

@@ -348,6 +348,7 @@ struct cluster_partition {
         bool offline;           /* no leader, or the leader is not alive */
         const int32_t *awaited; /* brokers whose return an offline partition waits for */
         int32_t n_awaited;
+        bool logs_missing; /* those brokers run, but without their logs of it */
 };
 struct slot_view {
         const struct znode_slot *state; /* as the next request will find it */

@@ -149,6 +149,7 @@ static int describe_partition(const struct controller *c, const struct ctx_parti
                                           .n_isr = p->n_isr,
                                           .awaited = ids + p->n_slots + p->n_isr,
                                           .n_awaited = n_awaited,
+                                          .logs_missing = n_awaited > 0 && recovery_lacks_log(p, awaited[0]),
                                           .under_replicated = p->n_isr < p->n_slots,
                                           .offline = offline(c, p)};
         return 0;

@@ -26,9 +26,11 @@ enum log_integrity log_integrity_since(const struct epoch_history *h, const stru
         assert(c->epochs <= h->n);
         if (in_sync_epoch <= 0)
                 return LOG_UNVERIFIED;
-        for (int i = 0; i < c->epochs; i++) {
-                if (h->epochs[i] == in_sync_epoch)
+        for (int i = 0; i < h->n; i++) {
+                if (h->epochs[i] == in_sync_epoch && i < c->epochs)
                         return LOG_INTACT;
+                if (h->epochs[i] == in_sync_epoch)
+                        break;
                 if (h->epochs[i] < in_sync_epoch)
                         return LOG_DAMAGED; /* the broker ran in between, but not on these files */
         }

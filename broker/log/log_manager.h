@@ -66,6 +66,8 @@ bool log_manager_has_unverified(const struct log_manager *m);
 void log_manager_set_verifying(struct log_manager *m, bool verifying);
 /* The broker has registered in @broker_epoch. A clean shutdown stores it with the logs. */
 void log_manager_add_broker_epoch(struct log_manager *m, int64_t broker_epoch);
+/* Stores those epochs now, so that a crash is not mistaken for a restored snapshot. Waits for the disks. */
+void log_manager_store_broker_epochs(const struct log_manager *m);
 /* Whether the log still holds everything that it held in the broker epoch @in_sync_epoch (0: unknown). */
 enum log_integrity log_manager_integrity(const struct log_manager *m, const char *topic, int32_t partition,
                                          int64_t in_sync_epoch);

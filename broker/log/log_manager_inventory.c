@@ -4,13 +4,17 @@
  * offset,bytes,epochs,damaged]},"verifying":false}
  *
  * It is synced before the clean-shutdown marker and counts only together with it. A missing or unreadable
- * inventory is no error: the logs are then unverified, as after a crash. */
+ * inventory is no error: the logs are then unverified, as after a crash.
+ *
+ * Each registration replaces it with one that has "running":true and no logs. Its broker epochs count without
+ * the marker, and tell a directory whose broker has crashed from a restored snapshot. */
 #include "log/log_manager_internal.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <limits.h>
+#include <unistd.h>
 
 #include "base/fs.h"
 #include "base/slog.h"
@@ -66,9 +70,11 @@ void manager_read_inventory(struct log_manager *m, struct managed_dir *d)
         void *value;
         int version;
 
-        if (!d->clean || manager_path(d, INVENTORY_FILE, NULL, path) < 0)
+        if (manager_path(d, INVENTORY_FILE, NULL, path) < 0)
                 return;
         inventory = json_load_file(path, 0, NULL);
+        if (!d->clean && !json_is_true(json_object_get(inventory, "running")))
+                return; /* a later process has used the directory without recording its epoch */
         if (json_unpack(inventory, "{s:i, s:o, s:o}", "version", &version, "broker_epochs", &epochs, "logs",
                         &logs) < 0 ||
             version != INVENTORY_VERSION)
@@ -77,7 +83,7 @@ void manager_read_inventory(struct log_manager *m, struct managed_dir *d)
                 log_manager_set_verifying(m, true);
         for (size_t i = json_array_size(epochs); i > 0; i--)
                 epoch_history_add(&d->history, json_integer_value(json_array_get(epochs, i - 1)));
-        while (map_next(m->logs, &cursor, NULL, NULL, &value)) {
+        while (d->clean && map_next(m->logs, &cursor, NULL, NULL, &value)) {
                 struct managed_log *l = value;
 
                 if (l->dir == d)
@@ -118,7 +124,7 @@ static int put_logs(const struct log_manager *m, const struct managed_dir *d, st
         return r;
 }
 
-int manager_write_inventory(const struct log_manager *m, const struct managed_dir *d)
+static int write_inventory(const struct log_manager *m, const struct managed_dir *d, bool is_running)
 {
         cleanup_with(buf_donep) struct buf text = {0};
         char path[PATH_MAX];
@@ -130,12 +136,28 @@ int manager_write_inventory(const struct log_manager *m, const struct managed_di
         for (int i = 0; r == 0 && i < d->history.n; i++)
                 r = buf_printf(&text, "%s%" PRId64, i > 0 ? "," : "", d->history.epochs[i]);
         if (r == 0)
-                r = buf_append_str(&text, "],\"logs\":{");
-        if (r == 0)
+                r = buf_printf(&text, "],%s\"logs\":{", is_running ? "\"running\":true," : "");
+        if (r == 0 && !is_running)
                 r = put_logs(m, d, &text);
         if (r == 0)
                 r = buf_printf(&text, "},\"verifying\":%s}\n", atomic_load(&m->verifying) ? "true" : "false");
         return r < 0 ? r : fs_write_atomic(path, text.data, text.len);
+}
+
+int manager_write_inventory(const struct log_manager *m, const struct managed_dir *d)
+{
+        return write_inventory(m, d, false);
+}
+
+/* An inventory that lacked this epoch would make the directory look restored, so a full disk keeps none. */
+void log_manager_store_broker_epochs(const struct log_manager *m)
+{
+        char path[PATH_MAX];
+
+        for (const struct managed_dir *d = m->dirs; d < m->dirs + m->n_dirs; d++)
+                if (!atomic_load(&d->failed) && write_inventory(m, d, true) < 0 &&
+                    manager_path(d, INVENTORY_FILE, NULL, path) == 0)
+                        (void)unlink(path);
 }
 
 bool log_manager_has_unverified(const struct log_manager *m)

@@ -282,6 +282,13 @@ static void propose(struct leader *l, struct leader_effects *ret)
         ret->propose = true;
 }
 
+/* Below the minimum the high watermark stands still, so it says nothing about records with acks=1. */
+static bool trails_frozen_hw(const struct leader *l, const struct leader_replica *r, int64_t now_ms)
+{
+        return leader_isr_size(l) < leader_effective_min_isr(l) &&
+               r->last_caught_up_ms < now_ms - l->lag_max_ms;
+}
+
 /* KAFKA-7128: at or above the HW is not enough. Records that the previous leader committed end at our epoch's
  * start; a member below it could be elected without them. */
 static void maybe_expand(struct leader *l, struct leader_replica *r, int64_t now_ms,
@@ -289,7 +296,7 @@ static void maybe_expand(struct leader *l, struct leader_replica *r, int64_t now
 {
         if (l->isr_state != ISR_STEADY || r->in_isr || now_ms < r->propose_at_ms)
                 return;
-        if (r->leo < l->hw || r->leo < l->epoch_start_offset)
+        if (r->leo < l->hw || r->leo < l->epoch_start_offset || trails_frozen_hw(l, r, now_ms))
                 return;
         for (int32_t i = 0; i < l->n_replicas; i++)
                 l->replicas[i].in_proposal = l->replicas[i].in_isr || &l->replicas[i] == r;

@@ -238,7 +238,31 @@ static void report_log(struct replica_manager *m, struct partition *p, const str
         partition_report_log(p, &o->response->log);
         o->response->log.integrity =
                 (int8_t)log_manager_integrity(m->logs, p->topic, p->index, o->state->in_sync_epoch);
+        /* The report omits the records behind a suspect offset, and another replica may have them. */
+        if (o->response->log.integrity == LOG_INTACT &&
+            o->response->log.end_offset < partition_log_end_offset(p->log))
+                o->response->log.integrity = LOG_UNVERIFIED;
         o->response->log_leader_epoch = o->assignment.leader_epoch;
+}
+
+/* A log that should exist is not created before its partition has a leader. After a crash, the empty log
+ * would pass for the one that was in sync, although that may be on a volume that is not mounted. */
+static bool report_missing_log(struct replica_manager *m, const struct order *o)
+{
+        char name[TOPIC_NAME_SIZE];
+        struct partition_log *log;
+
+        if (!o->state->report_log || o->assignment.leader >= 0 || o->is_new || !topic_name_valid(o->topic) ||
+            log_manager_lost_logs(m->logs))
+                return false;
+        memcpy(name, o->topic.data, (size_t)o->topic.len);
+        name[o->topic.len] = '\0';
+        if (log_manager_get(m->logs, name, o->index, false, &log) != -ENOENT)
+                return false;
+        o->response->log =
+                (struct log_report){.integrity = LOG_DAMAGED, .last_epoch = -1, .is_missing = true};
+        o->response->log_leader_epoch = o->assignment.leader_epoch;
+        return true;
 }
 
 /* Also when the request's ISR is outdated: the controller does not repeat a cancellation. */
@@ -281,6 +305,8 @@ static int16_t carry_out(struct replica_manager *m, const struct order *o)
         enum replica_role old;
         int16_t error;
 
+        if (report_missing_log(m, o))
+                return KAFKA_NONE;
         error = find_or_create(m, o, &p);
         if (error != KAFKA_NONE)
                 return error;

@@ -118,6 +118,7 @@ static void on_registered(const struct zk_registration_result *res, void *userda
         clock_checker_on_session(s->clock_checker);
         health_monitor_on_registered(s->health.monitor);
         controller_on_registered(s->controller, res->broker_epoch);
+        log_manager_store_broker_epochs(s->logs); /* last, so that a hung disk is still reported */
         slog_info("broker-registered", "the broker is registered", SL_INT("broker", s->config->broker_id),
                   SL_INT("broker_epoch", res->broker_epoch), SL_INT("session", res->session_id));
         if (s->state != SERVER_STARTING) {

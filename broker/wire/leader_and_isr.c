@@ -60,6 +60,7 @@ static const struct wire_field log_report_fields[] = {
         FIELD(log_report, last_epoch, INT32, 4, LAST),
         FIELD(log_report, end_offset, INT64, 4, LAST),
         FIELD(log_report, high_watermark, INT64, 4, LAST),
+        FIELD(log_report, is_missing, BOOL, 4, LAST, TAG(7300), IGNORABLE),
 };
 const struct wire_struct log_report_wire = STRUCT_TABLE(log_report);
 

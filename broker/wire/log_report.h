@@ -1,7 +1,8 @@
-/* What a replica reports about its log while its partition has no leader. The controller requests it with a
- * tagged field of LeaderAndIsr, which Apache Kafka and older Stepdown brokers skip. */
+/* What a replica reports about its log while its partition needs a new leader. The controller requests it
+ * with a tagged field of LeaderAndIsr, which Apache Kafka and older Stepdown brokers skip. */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* Relative to the broker epoch in which the replica was last in sync. The values are sent on the wire. */
@@ -18,4 +19,5 @@ struct log_report {
         int32_t last_epoch; /* leader epoch of the last record; -1: no records */
         int64_t end_offset;
         int64_t high_watermark;
+        bool is_missing; /* with LOG_DAMAGED: the broker has no such log, perhaps for lack of its volume */
 };

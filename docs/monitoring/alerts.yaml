@@ -35,7 +35,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.topic }}-{{ $labels.partition }} is offline until broker {{ $labels.awaited_broker }} returns"
-          description: Start that broker, or accept data loss with `stepdown unclean-election --topic={{ $labels.topic }} --partition={{ $labels.partition }}`.
+          description: Start that broker with its volumes, or accept data loss with `stepdown unclean-election --topic={{ $labels.topic }} --partition={{ $labels.partition }}`.
           runbook: docs/operating/recovery.md#a-partition-waits-for-a-broker
 
       - alert: StepdownTruncationRefused

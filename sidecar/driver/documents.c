@@ -140,6 +140,7 @@ static void read_partition(struct reader *r, const json_t *o, void *ret)
         READ_LIST(r, o, "isr", read_id, p->isr);
         READ_LIST(r, o, "replicas", read_id, p->replicas);
         READ_LIST(r, o, "awaited_brokers", read_id, p->awaited);
+        p->logs_missing = flag(r, o, "logs_missing");
 }
 
 static struct return_progress read_return(struct reader *r, const json_t *o)

@@ -40,7 +40,8 @@ struct doc_partition {
         const char *topic;
         int32_t partition, leader, min_isr;
         struct doc_ids isr, replicas, awaited;
-        bool already; /* it is as bad while the broker runs */
+        bool logs_missing; /* the awaited brokers run, but without their logs of it */
+        bool already;      /* it is as bad while the broker runs */
         enum stop_wait wait;
 };
 

@@ -140,23 +140,67 @@ class CleanShutdown(RecoveryCase):
             self.assert_complete()
             self.start_stopped()
 
-    def test_with_min_isr_1_an_empty_disk_waits_for_all_replicas(self):
-        self.new_topic(min_isr=1)
+    def test_a_snapshot_is_recognized_after_all_replicas_have_crashed(self):
+        shutil.copytree(self.data(3), self.dir / "snapshot", ignore=shutil.ignore_patterns("*.tmp", "*.sock"))
         self.shut_down()
-        shutil.rmtree(self.data(3))
-        self.start(3)
-        self.wait_state(leader=-1, awaited_brokers=[2, 1])
         self.start_stopped()
+        self.new_topic(replicas=[3, 2])
+        self.crash(1, 2, 3)
+        shutil.copy(self.dir / "snapshot/.stepdown_inventory", self.data(3))
+        self.start_stopped()
+        self.wait_state(leader=2)  # of two equal logs, that of broker 3 would lead
         self.assert_complete()
 
-    def test_a_single_replica_recovers_unattended_even_from_an_empty_disk(self):
+
+class MissingVolumes(RecoveryCase):
+    def start_without_volumes(self, *ids):
+        for i in ids:
+            self.data(i).rename(self.dir / f"volume{i}")
+        self.start(1, 2, 3)
+
+    def mount(self, *ids):
+        self.crash(*ids)
+        for i in ids:
+            shutil.rmtree(self.data(i))
+            (self.dir / f"volume{i}").rename(self.data(i))
+        self.start(*ids)
+
+    def test_no_offset_is_used_again_even_after_a_further_crash(self):
+        self.shut_down()
+        self.start_without_volumes(1, 2, 3)
+        self.wait_state(leader=-1, awaited_brokers=[3, 2], logs_missing=True)
+        output = self.cli("cluster", "--endpoints", self.cluster.endpoints())
+        self.assertIn(f"{self.topic}-0 waits for broker 3, 2 (running without its log)\n", output)
+        self.assertIn("mount its volume", output)
+        self.crash(1, 2, 3)
+        self.start(1, 2, 3)
+        self.wait_state(leader=-1, awaited_brokers=[3, 2], logs_missing=True)
+        self.mount(1, 2, 3)
+        self.assert_complete()
+
+    def test_an_outdated_replica_does_not_lead_in_place_of_the_missing_one(self):
+        self.new_topic(min_isr=1)
+        self.shut_down()
+        self.start_without_volumes(3)
+        self.wait_state(leader=-1, awaited_brokers=[3], logs_missing=True)
+        self.mount(3)
+        self.assert_complete()
+
+
+class LostDisk(RecoveryCase):
+    def test_a_single_replica_recovers_from_a_crash_but_from_a_new_disk_only_on_request(self):
+        self.place("unused", [[3]], 1)
         self.new_topic(replicas=[3])
+        c.wait_for("the unused log exists", (self.data(3) / "unused-0").exists)
         self.crash(3)
         self.start_stopped()
         self.assert_complete()
+        self.assertEqual(self.cluster.partitions("unused")[0]["leader"], 3)
         self.crash(3)
         shutil.rmtree(self.data(3))
-        self.start_stopped()
+        self.start(3)
+        self.wait_state(leader=-1, awaited_brokers=[3], logs_missing=True)
+        self.cli("unclean-election", "--topic", self.topic)
         self.written = []
         self.assert_complete()
 

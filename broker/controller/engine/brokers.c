@@ -230,6 +230,7 @@ static void read_done(struct controller *c, struct reading *r)
         run_waiters(&c->brokers.waiting, true);
         again = c->brokers.again || !list_empty(&c->brokers.waiting_next);
         c->brokers.again = false;
+        writer_pump(c); /* first, so that a failover's requests wait behind no other */
         sender_kick_all(c);
         ctl_progress(c);
         if (again)

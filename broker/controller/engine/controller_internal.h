@@ -57,8 +57,11 @@ struct writer {
         struct index_queue moving;   /* may have a pending move: moves.c, as are the next four */
         struct loop_timer *move_timer;
         int64_t move_due_ms;
-        size_t polled; /* LeaderAndIsr entries queued for moves, ever */
+        size_t polled; /* LeaderAndIsr entries queued for moves and tails, ever */
         struct slog_gate slow_gate, forced_gate;
+        struct index_queue comparing; /* may wait for log reports: tails.c, as are the next two */
+        struct loop_timer *tail_timer;
+        int64_t tail_due_ms;
         int multis, reads;
         size_t writing; /* partitions in the multis in flight */
         struct loop_timer *pace;
@@ -346,6 +349,8 @@ int sender_new(struct controller *c, struct ctx_broker *b, struct sender **ret) 
 void sender_free(struct controller *c, struct sender *s, bool forget);
 int sender_reserve(struct sender *s, size_t n) must_check;
 void sender_push_lai(struct sender *s, struct ctx_partition *p);
+/* As sender_push_lai(), but ahead of the news that a broker has left. */
+void sender_request_tail(struct sender *s, struct ctx_partition *p);
 void sender_push_um(struct sender *s, struct ctx_partition *p);
 void sender_push_stop(struct sender *s, struct ctx_partition *p);
 void sender_cancel_stop(struct controller *c, struct sender *s, struct ctx_partition *p);

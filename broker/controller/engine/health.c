@@ -36,22 +36,12 @@ static bool was_confirmed(const struct reported_health *r, int32_t peer, const s
                !health_peers_contain(&old->unconfirmed, peer);
 }
 
-/* A link stays confirmed until it works again. The peer's report vanishes with its session, which is when an
- * election needs to know which follower was cut off before the others. */
+/* A link stays confirmed until it works again, even if the peer freezes or restarts. */
 static void confirm_links(struct reported_health *r, const struct health_call *now,
                           const struct health_call *before)
 {
-        const struct reported_health *old = find_report(before, r->id);
-        struct health_peers *unreachable = &r->report.unreachable;
+        const struct health_peers *unreachable = &r->report.unreachable;
 
-        /* A broker stops reporting a peer as soon as that one is unregistered. */
-        for (int32_t i = 0; old && i < old->report.unreachable.n; i++) {
-                int32_t id = old->report.unreachable.ids[i];
-
-                if (!find_report(now, id) && was_confirmed(r, id, before) &&
-                    !health_peers_contain(unreachable, id))
-                        health_peers_add(unreachable, id);
-        }
         r->unconfirmed.n = 0;
         for (int32_t i = 0; i < unreachable->n; i++) {
                 int32_t id = unreachable->ids[i];

@@ -22,6 +22,13 @@ static bool is_planned(const struct ctx_broker *leader, enum election_kind kind)
                leader->sender && takes_part;
 }
 
+bool moves_is_planned(const struct controller *c, const struct ctx_partition *p, enum election_kind kind)
+{
+        const struct ctx_broker *leader = ctx_broker(&c->ctx, p->leader);
+
+        return leader && is_planned(leader, kind);
+}
+
 /* The successor counts as leader already, or the next partitions would all choose the same broker. */
 static void count(struct controller *c, const struct move *m, int32_t by)
 {
@@ -106,7 +113,7 @@ enum move_action moves_admit(struct controller *c, struct ctx_partition *p, cons
         bool was_held = p->move.state == MOVE_HELD;
         enum move_action action;
 
-        if (!leader || !is_planned(leader, to->kind)) {
+        if (!moves_is_planned(c, p, to->kind)) {
                 if (p->leader >= 0 && to->leader != p->leader && p->n_slots > 1)
                         shutdown_note_failed_leader(&c->shutdown);
                 /* The drain that wanted the move would otherwise report a clean transfer. */

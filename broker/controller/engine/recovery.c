@@ -92,9 +92,15 @@ void recovery_on_report(struct controller *c, struct ctx_partition *p, struct ct
                 writer_mark(c, p, WRITER_URGENT);
         }
         if (log->integrity <= LOG_UNREPORTED || log->integrity >= N_LOG_INTEGRITIES ||
-            log->last_epoch >= ZNODE_MAX_EPOCH || p->leader >= 0 ||
+            log->last_epoch >= ZNODE_MAX_EPOCH || !recovery_wants_reports(p) ||
             response->log_leader_epoch != recovery_request_epoch(p))
                 return;
+        if (log->is_missing && slot->eligible && slot->report.integrity == LOG_UNREPORTED)
+                slog_warning("replica-log-missing",
+                             "a broker has started without the log of an offline partition; if its volume is "
+                             "not mounted, mount it and restart the broker",
+                             SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
+                             SL_INT("broker", slot->broker_id));
         slot->report = *log;
         writer_mark(c, p, WRITER_URGENT);
 }
@@ -134,6 +140,14 @@ int recovery_awaited(const struct controller *c, const struct ctx_partition *p,
         recovery_decide(&in, &recovery);
         memcpy(ret, recovery.awaited, (size_t)recovery.n_awaited * sizeof(*ret));
         return recovery.n_awaited;
+}
+
+bool recovery_lacks_log(const struct ctx_partition *p, int32_t broker_id)
+{
+        for (const struct ctx_slot *s = p->slots; s < p->slots + p->n_slots; s++)
+                if (s->broker_id == broker_id)
+                        return s->report.integrity != LOG_UNREPORTED && s->report.is_missing;
+        return false;
 }
 
 /* --- metrics --- */

@@ -18,6 +18,11 @@ static inline int32_t recovery_request_epoch(const struct ctx_partition *p)
 {
         return p->has_state ? p->leader_epoch : HISTORY_NO_EPOCH;
 }
+/* Whether the replicas of @p are asked for their logs: in a recovery, and in a failover (tails.h). */
+static inline bool recovery_wants_reports(const struct ctx_partition *p)
+{
+        return p->leader < 0 || p->tail_wait.is_open;
+}
 /* Whether @p has no state, and gets none before this replica has reported its log (history_core.h). */
 bool recovery_needs_first_report(const struct ctx_partition *p, const struct ctx_slot *slot);
 /* @p is in its topic's znode without a state, and this controller has not just created it. Queues the
@@ -32,6 +37,8 @@ void recovery_on_damage_report(struct controller *c, struct ctx_partition *p, st
 /* Store the brokers that @p waits for in @ret and return their number; 0 if it does not wait. */
 int recovery_awaited(const struct controller *c, const struct ctx_partition *p,
                      int32_t ret[ZNODE_MAX_REPLICAS]);
+/* Whether that broker runs, but has reported that it has no log of @p. */
+bool recovery_lacks_log(const struct ctx_partition *p, int32_t broker_id);
 /* Refresh the metrics of waiting partitions. Call periodically while active. */
 void recovery_tick(struct controller *c);
 /* Remove those metrics, at resignation. */

@@ -120,7 +120,7 @@ static int fill_lai(const struct ctx_broker *to, struct ctx_partition *p, struct
                 .isr = {p->isr, p->n_isr},
                 .partition_epoch = p->version,
                 .is_new = !p->has_state || (s && s->is_new),
-                .report_log = p->leader < 0,
+                .report_log = recovery_wants_reports(p),
                 .in_sync_epoch = s && p->leader < 0 ? s->in_sync_epoch : 0,
                 .unclean_epoch = p->unclean_epoch,
                 .transfers = move_is_announced(&p->move) && to->id == p->leader,

@@ -57,6 +57,7 @@ struct sender {
         uint64_t acked[N_KINDS];      /* everything before this position of a queue has been acknowledged */
         bool repeat;                  /* begin with this kind again */
         bool brokers_due;             /* the set of live brokers changed */
+        bool tails_due;               /* a failover waits for the next LeaderAndIsr */
         bool has_backlog;             /* according to the last UpdateMetadata */
         bool full_due;                /* no LeaderAndIsr was acknowledged yet */
         bool sent_brokers, sent_full; /* what the request in flight settles */
@@ -179,6 +180,13 @@ static void push(struct sender *s, enum kind k, struct ctx_partition *p)
 void sender_push_lai(struct sender *s, struct ctx_partition *p)
 {
         push(s, KIND_LAI, p);
+}
+
+void sender_request_tail(struct sender *s, struct ctx_partition *p)
+{
+        push(s, KIND_LAI, p);
+        if (s && !s->full_due)
+                s->tails_due = true;
 }
 
 void sender_push_um(struct sender *s, struct ctx_partition *p)
@@ -631,6 +639,13 @@ static bool choose(struct sender *s)
 
         s->n_items = 0;
         s->repeat = false;
+        if (s->tails_due) {
+                s->kind = KIND_LAI;
+                fill_items(s, KIND_LAI, max);
+                s->tails_due = false;
+                if (s->n_items > 0)
+                        return true;
+        }
         if (s->brokers_due) {
                 s->kind = KIND_UM;
                 fill_items(s, KIND_UM, max);

@@ -14,6 +14,7 @@
 #include "controller/engine/controller_internal.h"
 #include "controller/engine/moves.h"
 #include "controller/engine/recovery.h"
+#include "controller/engine/tails.h"
 #include "wire/error.h"
 
 struct batch {
@@ -24,7 +25,8 @@ struct batch {
 
 int writer_reserve(struct writer *w, size_t n)
 {
-        struct index_queue *queues[] = {&w->urgent, &w->normal, &w->doubtful, &w->failed, &w->moving};
+        struct index_queue *queues[] = {&w->urgent, &w->normal, &w->doubtful,
+                                        &w->failed, &w->moving, &w->comparing};
         int r = 0;
 
         for (size_t i = 0; i < ARRAY_SIZE(queues) && r >= 0; i++)
@@ -39,6 +41,7 @@ void writer_done(struct writer *w)
         index_queue_done(&w->doubtful);
         index_queue_done(&w->failed);
         index_queue_done(&w->moving);
+        index_queue_done(&w->comparing);
         w->multis = w->reads = 0;
         w->writing = 0;
         w->unreadable = false;
@@ -79,7 +82,8 @@ bool writer_busy_with(const struct controller *c, const struct ctx_partition *p)
 {
         const struct writer *w = &c->writer;
 
-        return p->in_flight || index_queue_has(&w->urgent, p->index) || index_queue_has(&w->normal, p->index);
+        return p->in_flight || p->tail_wait.is_open || index_queue_has(&w->urgent, p->index) ||
+               index_queue_has(&w->normal, p->index);
 }
 
 static int on_retry(struct loop *l, void *userdata)
@@ -105,6 +109,8 @@ int writer_init(struct controller *c)
 
         if (r >= 0)
                 r = moves_init(c);
+        if (r >= 0)
+                r = tails_init(c);
         return r < 0 ? r : writer_pace_init(c);
 }
 
@@ -167,6 +173,8 @@ static bool decide(struct controller *c, struct ctx_partition *p, struct writer_
 
         ctx_election_input(&c->ctx, p, p->topic->unclean, replicas, &in);
         election_decide(&in, &ret->to);
+        if (tails_are_awaited(c, p, &in, &ret->to))
+                return false;
         action = moves_admit(c, p, &ret->to);
         /* The ISR must go on changing while the move waits: that is how a dead successor drops out. */
         in.stay = action == MOVE_POLL || action == MOVE_WAIT;
@@ -194,8 +202,11 @@ static bool decide(struct controller *c, struct ctx_partition *p, struct writer_
 static bool plan(struct controller *c, struct ctx_partition *p, struct writer_plan *ret)
 {
         *ret = (struct writer_plan){.index = p->index, .old_leader = p->leader, .bounces = p->bounces};
-        if (!p->in_flight && (p->topic->deleting || p->topic->forgotten || p->unreadable))
+        if (!p->in_flight && (p->topic->deleting || p->topic->forgotten || p->unreadable)) {
                 moves_cancel(c, p);
+                if (p->tail_wait.is_open)
+                        ctx_partition_forget_reports(p);
+        }
         if (p->topic->deleting || p->topic->forgotten) {
                 alter_abandon(c, p, KAFKA_UNKNOWN_TOPIC_OR_PARTITION); /* one that came back from a write */
                 return false;

@@ -491,12 +491,18 @@ static void count_leader(struct ctx_partition *p, int32_t by)
                 p->counted->leaders_multi += by;
 }
 
+void ctx_partition_forget_reports(struct ctx_partition *p)
+{
+        p->tail_wait = (struct tail_wait){0};
+        for (uint16_t i = 0; i < p->n_slots; i++)
+                p->slots[i].report.integrity = LOG_UNREPORTED;
+}
+
 void ctx_partition_set_state(struct ctx *c, struct ctx_partition *p, int32_t leader, int32_t leader_epoch,
                              int32_t controller_epoch, int32_t version, int32_t **isr, int32_t n_isr)
 {
         count_leader(p, -1);
-        for (uint16_t i = 0; i < p->n_slots; i++)
-                p->slots[i].report.integrity = LOG_UNREPORTED;
+        ctx_partition_forget_reports(p);
         p->leader = leader;
         p->leader_epoch = leader_epoch;
         p->controller_epoch = controller_epoch;
@@ -644,7 +650,8 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         .min_isr = min_isr_applied_by(s->broker, p->topic),
                         .broker_epoch = s->broker->epoch,
                         .in_sync_epoch = s->in_sync_epoch,
-                        .report = s->report,
+                        .report = p->leader < 0 ? s->report : (struct log_report){0},
+                        .tail = p->leader >= 0 ? s->report : (struct log_report){0},
                 };
         }
         for (int32_t i = 0; i < p->n_isr && n < ZNODE_MAX_REPLICAS; i++) {

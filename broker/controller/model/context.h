@@ -14,6 +14,7 @@
 #include "controller/model/election_core.h"
 #include "controller/model/index_queue.h"
 #include "controller/model/move_core.h"
+#include "controller/model/tail_core.h"
 #include "zk/znode.h"
 
 struct drain;
@@ -152,7 +153,8 @@ struct ctx_partition {
         bool unclean;   /* ElectLeaders asked for a leader from outside the ISR */
         bool may_have_logs; /* as in election_input, as is the next */
         int32_t reset_epoch;
-        struct move move;   /* a planned leader change that has been announced to the leader */
+        struct move move;           /* a planned leader change that has been announced to the leader */
+        struct tail_wait tail_wait; /* a failover that compares the logs */
         struct list moving; /* in controller->moving while something of its reassignment is to be done */
         int32_t *want;      /* target that is not in the topic's znode yet; NULL: none */
         int32_t n_want;
@@ -253,6 +255,8 @@ void ctx_partition_unref(struct ctx *c, struct ctx_partition *p);
 /* The one place where leadership and ISR change. Takes over *isr (leaves NULL) and keeps all counts right. */
 void ctx_partition_set_state(struct ctx *c, struct ctx_partition *p, int32_t leader, int32_t leader_epoch,
                              int32_t controller_epoch, int32_t version, int32_t **isr, int32_t n_isr);
+/* Discards the log reports, and ends a wait for tails. */
+void ctx_partition_forget_reports(struct ctx_partition *p);
 struct ctx_slot *ctx_slot(struct ctx_partition *p, int32_t broker_id); /* NULL: no replica there */
 bool ctx_in_isr(const struct ctx_partition *p, int32_t broker_id);
 /* Whether the replica cannot serve properly: see `sick` in struct election_replica. */

@@ -53,7 +53,8 @@ struct election_replica {
         enum broker_voice voice;  /* nothing is handed over to one that has not been heard */
         const struct health_peers *unreachable; /* as its broker reports them; or NULL */
         const struct health_peers *unconfirmed; /* those that may be dead or frozen instead; or NULL */
-        bool announced, slow; /* it is the successor of a pending move; it was one, and kept lagging */
+        bool announced, slow;   /* it is the successor of a pending move; it was one, and kept lagging */
+        struct log_report tail; /* in a failover: tail_core.h */
         /* For recovery_core.h. */
         bool adding;     /* by a reassignment */
         bool eligible;   /* as the partition state records it */

@@ -249,6 +249,18 @@ static bool await_brokers(const struct survey *s, replica_filter filter, struct 
         return ret->n_awaited > 0;
 }
 
+/* A broker that has started without its volume looks like one with a new disk, and only an operator knows
+ * which it is. Any other leader would use the offsets on that volume again. */
+static bool await_volumes(const struct survey *s, struct recovery *ret)
+{
+        /* After a restore of ZooKeeper, the state does not tell whose log matters. */
+        for_each_replica (r, s->in)
+                if (!s->stale && eligible(s, r) && has_reported(r) && r->report.is_missing)
+                        ret->awaited[ret->n_awaited++] = r->id;
+        ret->verdict = RECOVERY_WAITING;
+        return ret->n_awaited > 0;
+}
+
 static void decide_safely(const struct survey *s, struct recovery *ret)
 {
         const struct election_replica *best = best_log(s, trusted);
@@ -265,7 +277,7 @@ static void decide_safely(const struct survey *s, struct recovery *ret)
                 return;
         if (!best_log(s, eligible)) /* no evidence of a loss that would justify a leader from outside */
                 return;
-        if (!elect(first_without_reports(s, eligible), RECOVERY_TRUSTED, ret) &&
+        if (!elect(first_without_reports(s, eligible), RECOVERY_TRUSTED, ret) && !await_volumes(s, ret) &&
             !await_brokers(s, any_replica, ret))
                 (void)elect(best_log(s, any_replica), RECOVERY_SALVAGED, ret);
 }

@@ -9,7 +9,7 @@
 
 enum recovery_verdict {
         RECOVERY_REPORTS_DUE, /* online replicas have yet to report their logs */
-        RECOVERY_WAITING,     /* for a broker that is offline, stopping, or has a failed disk */
+        RECOVERY_WAITING,     /* for a broker that is offline, stopping, or lacks its disk */
         RECOVERY_TRUSTED,     /* the leader is eligible and not suspected of data loss */
         RECOVERY_COMPARED,    /* the leader has the most complete log of all eligible replicas */
         RECOVERY_SALVAGED,    /* all eligible replicas lost data; the leader is the best of all replicas */

@@ -2,6 +2,7 @@
 
 #include "controller/model/conditions.h"
 #include "controller/model/follower_state_core.h"
+#include "controller/model/tail_core.h"
 
 struct choice {
         const struct election_input *in;
@@ -44,20 +45,35 @@ static bool is_acceptable(const struct choice *c, const struct election_replica 
                 return takes_over && !r->sick;
         case MOVE_FOR_DEPARTURE:
                 return takes_over && (!r->sick || shares_fault);
-        case MOVE_FOR_LOST_LEADER: /* a sick or leaving leader is better than none */
-                return may(r, USE_LEADS, IS_SICK | IS_LEAVING);
+        case MOVE_FOR_LOST_LEADER:
+                /* A sick or leaving leader is better than none. A draining one may have stopped following, so
+                 * it needs a report. */
+                return may(r, USE_LEADS, IS_SICK | IS_LEAVING | (tail_is_known(r) ? IS_DRAINING : 0));
         }
         return false;
 }
 
+/* Whether another candidate has reported records that electing @r would lose. A sick one does not count
+ * against a sound one, because it may be unable to serve them. */
+static bool is_outrun(const struct choice *c, const struct election_replica *r)
+{
+        for (const struct election_replica *o = c->in->replicas; o < c->in->replicas + c->in->n_replicas; o++)
+                if (tail_is_longer(o, r) && is_acceptable(c, o) && (!o->sick || r->sick))
+                        return true;
+        return false;
+}
+
 /* A follower that a roll call did not await may lack records. That is only a doubt if the transfer can wait
- * for it, which it cannot after a crash or a SIGTERM. */
+ * for it, which it cannot after a SIGTERM. */
 static enum follower_state ranked_state(const struct choice *c, const struct election_replica *r)
 {
         enum follower_state state = follower_state(r, c->in->leader);
         bool is_exiting = c->leader && c->leader->draining && !c->leader->recallable;
         bool can_wait = c->need == MOVE_FOR_DEPARTURE && !is_exiting;
 
+        /* A failover has compared the logs, so it needs no estimate of them. */
+        if (c->need == MOVE_FOR_LOST_LEADER && state != FOLLOWER_SILENT)
+                return FOLLOWER_COPYING;
         return state == FOLLOWER_LAGGING && r->has_time && can_wait ? FOLLOWER_DOUBTFUL : state;
 }
 
@@ -68,6 +84,9 @@ static bool is_better(const struct choice *c, const struct election_replica *a,
 
         if (a->sick != b->sick)
                 return b->sick;
+        /* It would have to pass the partition on. */
+        if (a->draining != b->draining)
+                return b->draining;
         /* A reassignment is about to delete a leaving replica. */
         if (a->leaving != b->leaving)
                 return b->leaving;
@@ -79,8 +98,7 @@ static bool is_better(const struct choice *c, const struct election_replica *a,
                 return count_lost_links(c->in, a) < count_lost_links(c->in, b);
         if (a->rank != b->rank)
                 return a->rank < b->rank;
-        /* A doubt is no evidence against a demotion: if the leader has died, a slow follower notices that
-         * last. */
+        /* A doubt is no evidence against a demotion, because the transfer waits for the successor. */
         if (state_a != state_b)
                 return state_a > state_b;
         if (c->need == MOVE_FOR_LOST_LEADER)
@@ -120,7 +138,7 @@ static bool crosses_broken_link(const struct election_replica *leader, const str
 struct successor choose_successor(const struct election_input *in, enum move_need need)
 {
         const struct election_replica *best = NULL, *unheard = NULL;
-        /* A failover never waits, and a preference has one candidate, for which moves.c waits. */
+        /* A failover has had its responses, and a preference has one candidate, for which moves.c waits. */
         bool needs_response = need != MOVE_FOR_LOST_LEADER && need != MOVE_FOR_PREFERENCE;
         bool is_optional = need == MOVE_FOR_PREFERENCE || need == MOVE_FOR_DEMOTION;
         struct choice c = {.in = in, .need = need};
@@ -131,7 +149,7 @@ struct successor choose_successor(const struct election_input *in, enum move_nee
         for (int i = 0; i < in->n_replicas; i++) {
                 const struct election_replica *r = &in->replicas[i];
 
-                if (!is_acceptable(&c, r))
+                if (!is_acceptable(&c, r) || is_outrun(&c, r))
                         continue;
                 if (needs_response && r->voice != VOICE_HEARD)
                         unheard = !unheard || is_more_promising(r, unheard) ? r : unheard;

@@ -1,7 +1,8 @@
 /* Which member of the ISR replaces a leader. Every election from the ISR uses this choice. Pure.
  *
- * The order is: a sound replica before a sick one, the follower's state (follower_state_core.h), its links to
- * the other followers, and only then its rank. A demotion is a preference, whereas an incomplete successor
+ * The order is: a sound replica before a sick one, the longest log in a failover (tail_core.h) or else the
+ * follower's state (follower_state_core.h), its links to the other followers, and only then its rank. A
+ * demotion is a preference, whereas an incomplete successor
  * loses records. A broken link never causes a move; it decides among successors, or prevents an optional one.
  */
 #pragma once

@@ -50,18 +50,24 @@ static void print_broker(const struct doc_member *b, int32_t controller)
 
 static void print_waiting(const struct cluster_doc *c)
 {
+        size_t n_missing = 0;
+
         if (c->waiting.n == 0)
                 return;
         printf("\nOffline partitions that wait for a broker which may hold acknowledged records:\n");
         for (size_t i = 0; i < c->waiting.n; i++) {
                 printf("  %s-%d waits for broker ", c->waiting.items[i].topic, c->waiting.items[i].partition);
                 print_ids(c->waiting.items[i].awaited, ", ");
-                putchar('\n');
+                puts(c->waiting.items[i].logs_missing ? " (running without its log)" : "");
+                n_missing += c->waiting.items[i].logs_missing;
         }
         if (c->waiting_total > (int64_t)c->waiting.n)
                 printf("  and %zu more\n", (size_t)c->waiting_total - c->waiting.n);
-        printf("Start those brokers. To elect the most complete online replica instead, accepting data "
-               "loss:\n"
+        if (n_missing > 0)
+                puts("If a broker runs without its log, stop it, mount its volume and start it again.");
+        if (n_missing < c->waiting.n)
+                printf("Start %s brokers. ", n_missing > 0 ? "the other" : "those");
+        printf("To elect the most complete online replica instead, accepting data loss:\n"
                "  stepdown unclean-election --topic=%s --partition=%d   (or --all)\n",
                c->waiting.items[0].topic, c->waiting.items[0].partition);
 }

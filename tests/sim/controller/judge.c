@@ -39,6 +39,7 @@ static char violation[256];
 void judge_reset(void)
 {
         n_writes = 0;
+        failover_reset();
         violation[0] = '\0';
         false_cause_since_ms = NEVER;
         memset(placements, 0, sizeof(placements));
@@ -273,13 +274,11 @@ static bool has_record(int32_t broker, int32_t partition, int32_t offset, int32_
 /* Whether the controller has had the means to know that @follower was not copying from @leader. */
 static bool is_known_to_lag(int32_t follower, int32_t leader)
 {
-        bool is_planned = stop_of(leader, time_ms, time_ms) && !has_failed_lately(leader, time_ms) &&
-                          !has_bad_link(leader);
+        bool is_planned = stop_of(leader, time_ms, time_ms) && !has_bad_link(leader);
 
-        /* The reports name only registered brokers, so they forget a dead leader before a late election. */
-        for_each_fault (f)
-                if (f->kind == FAULT_FAILOVER && overlaps(f, time_ms, time_ms) && !world.brokers[leader].runs)
-                        return false;
+        /* A failover needs no such knowledge, and failover.c judges it. */
+        if (has_failed_lately(leader, time_ms))
+                return false;
         for_each_fault (f) {
                 int64_t age_ms = fault_is_active(f) ? time_ms - link_broke_ms(f) : 0;
 
@@ -291,14 +290,6 @@ static bool is_known_to_lag(int32_t follower, int32_t leader)
                         return true;
         }
         return false;
-}
-
-/* Without evidence against the others, a failover must not prefer the broker that an operator distrusts. */
-static bool was_demoted_in_vain(int32_t successor, int32_t leader)
-{
-        return successor == world.demoted && world.repaired_ms == NEVER &&
-               world.operations[0].kind != OPERATION_DEMOTE && !world.is_saturated &&
-               !stop_of(leader, time_ms, time_ms);
 }
 
 /* The controller knows which followers keep up, but not how far behind each of the others is. */
@@ -323,10 +314,10 @@ static void note_left_records(int32_t partition, int32_t from, int32_t to)
                 w->left.had_leader = r->m.role == ROLE_LEADER;
                 w->left.better = 0;
                 for_each_broker (b)
-                        if (b->id != from && is_sound(partition, b->id) &&
-                            (is_known_to_lag(to, from) || was_demoted_in_vain(to, from)) &&
-                            keeps_up(b->id, partition, r) &&
-                            has_record(b->id, partition, offset, r->log[offset].number))
+                        if (b->id != from && has_record(b->id, partition, offset, r->log[offset].number) &&
+                            (failover_could_save(partition, b, offset) ||
+                             (is_sound(partition, b->id) && is_known_to_lag(to, from) &&
+                              keeps_up(b->id, partition, r))))
                                 w->left.better = b->id;
         }
 }
@@ -367,6 +358,7 @@ void judge_on_placement(int32_t partition, const struct placement *to)
                            "partition %d has moved from broker %d, which served it, to broker %d, which does "
                            "not run",
                            (int)partition, (int)from, (int)to->leader);
+        failover_on_placement(partition, to);
         placements[partition] = *to;
         if (to->leader > 0)
                 last_leaders[partition] = to->leader;
@@ -479,7 +471,7 @@ static void judge_loss(const struct write *w)
         /* After a stop that has left a partition offline, its election can follow the restart. */
         const struct operation *stop =
                 stop_of(w->left.from, w->left.had_leader ? w->left.at_ms : w->at_ms, w->left.at_ms);
-        /* If that successor fails, the controller holds a failover, and takes `from` for a follower. */
+        /* If that successor fails, `from` is a follower in the failover, which `better` judges. */
         bool has_excuse = has_failed_lately(w->left.from, w->left.at_ms) ||
                           (w->left.successor && w->left.successor != w->left.to &&
                            has_failed_lately(w->left.successor, w->left.at_ms));

@@ -53,8 +53,10 @@ static void take_entry(const struct lane *lane, int32_t partition)
                 truncate_log(r, partition, e);
         if (action != FOLLOWER_APPEND)
                 return;
-        for (int32_t i = 0; i < e->n_records; i++)
-                r->log[r->end++] = e->records[i];
+        for (int32_t i = 0; i < e->n_records; i++) {
+                r->log[r->end] = e->records[i];
+                r->log[r->end++].stored_ms = time_ms;
+        }
         r->hw = follower_high_watermark(&(struct follower_log){.end_offset = r->end, .hw = r->hw}, e->hw);
 }
 

@@ -218,6 +218,7 @@ void replica_produce(struct broker *b, int32_t partition, bool is_acks_all, bool
                 return;
         r->log[r->end++] = (struct record){.number = judge_on_append(b->id, partition, is_acks_all),
                                            .epoch = r->m.leader_epoch,
+                                           .stored_ms = time_ms,
                                            .is_large = is_large,
                                            .is_acks_all = is_acks_all};
         r->m.leader.may_commit = true;

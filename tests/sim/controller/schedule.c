@@ -40,6 +40,8 @@ static void on_znode_changed(enum tree_change what, const struct fake_znode *n)
         struct placement to = {0};
         struct znode_state state;
 
+        if (what == TREE_DELETED && strncmp(n->path, ZNODE_BROKER_IDS "/", sizeof(ZNODE_BROKER_IDS)) == 0)
+                failover_on_unregistered(n->path[sizeof(ZNODE_BROKER_IDS)] - '0');
         if (what == TREE_DELETED || strcmp(strrchr(n->path, '/'), "/state") != 0 ||
             znode_state_decode(n->data, strlen(n->data), &state) < 0)
                 return;

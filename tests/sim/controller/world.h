@@ -34,6 +34,7 @@
 
 struct record {
         int32_t number, epoch;
+        int64_t stored_ms; /* by this replica */
         bool is_acks_all;
         bool is_large; /* it takes time on a slow link */
 };
@@ -275,3 +276,11 @@ void judge_on_demotion_done(const struct operation *o);
 /* Whether each partition has all its replicas in sync, and has committed a write since the repair. */
 bool judge_is_whole(void);
 void judge_logs(void);
+
+/* failover.c: the part of the judge that requires the longest log to replace a failed leader. */
+void failover_reset(void);
+void failover_on_unregistered(int32_t broker);
+void failover_on_placement(int32_t partition, const struct placement *to);
+/* The leader of @partition is being replaced. Whether it has failed, and the controller could have elected
+ * @survivor for having the record at @offset. */
+bool failover_could_save(int32_t partition, const struct broker *survivor, int32_t offset);

@@ -54,7 +54,7 @@ static void expect_reset(struct fixture *f, int32_t epoch)
 
 static void reports(struct fixture *f, int id, int64_t end)
 {
-        f->replicas[id].report = (struct log_report){LOG_UNVERIFIED, end > 0 ? 0 : -1, end, end};
+        f->replicas[id].report = (struct log_report){LOG_UNVERIFIED, end > 0 ? 0 : -1, end, end, false};
 }
 
 static void the_only_log_with_records_leads_wherever_it_is(void **state)

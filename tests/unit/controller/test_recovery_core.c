@@ -37,7 +37,7 @@ static void given(struct fixture *f)
 static void reports(struct fixture *f, int id, int8_t integrity, int32_t epoch, int64_t end, int64_t hw)
 {
         f->replicas[id].alive = f->replicas[id].reports = true;
-        f->replicas[id].report = (struct log_report){integrity, epoch, end, hw};
+        f->replicas[id].report = (struct log_report){integrity, epoch, end, hw, false};
 }
 
 static int32_t elected(struct fixture *f)
@@ -255,6 +255,32 @@ static void an_empty_replica_that_is_being_added_is_forced_only_by_hand(void **s
         assert_int_equal(elected(&f), 2);
 }
 
+static void a_missing_log_is_awaited_unless_another_eligible_one_may_be_complete(void **state)
+{
+        struct recovery recovery;
+        struct fixture f;
+
+        (void)state;
+        given(&f);
+        for (int id = 0; id < 2; id++) {
+                reports(&f, id, LOG_DAMAGED, -1, 0, 0);
+                f.replicas[id].report.is_missing = true;
+        }
+        reports(&f, 2, LOG_INTACT, 3, 30, 30);
+        recovery_decide(&f.in, &recovery);
+        assert_int_equal(recovery.verdict, RECOVERY_WAITING);
+        assert_int_equal(recovery.n_awaited, 2);
+        f.in.unclean = true;
+        assert_int_equal(elected(&f), 2);
+        f.in.unclean = false;
+        reports(&f, 1, LOG_UNVERIFIED, 3, 20, 0); /* it has lost committed records */
+        assert_int_equal(elected(&f), -1);
+        reports(&f, 1, LOG_UNVERIFIED, 3, 50, 0);
+        assert_int_equal(elected(&f), 1);
+        reports(&f, 1, LOG_UNVERIFIED, 15, 50, 0); /* ZooKeeper was restored */
+        assert_int_equal(elected(&f), 1);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -271,6 +297,7 @@ int main(void)
                 cmocka_unit_test(an_eligible_replica_replaces_a_leader_that_it_cannot_reach),
                 cmocka_unit_test(an_unreachable_leader_stays_unless_its_successor_is_known_to_be_complete),
                 cmocka_unit_test(an_isr_member_that_may_still_respond_precedes_an_eligible_replica),
+                cmocka_unit_test(a_missing_log_is_awaited_unless_another_eligible_one_may_be_complete),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -37,10 +37,15 @@ static int32_t chosen(enum move_need need)
         return r ? r->id : 0;
 }
 
+static void ends_at(struct election_replica *r, int32_t epoch, int64_t offset)
+{
+        r->reports = true;
+        r->tail = (struct log_report){.integrity = LOG_UNVERIFIED, .last_epoch = epoch, .end_offset = offset};
+}
+
 static void a_complete_follower_is_chosen_although_it_is_demoted(void **state)
 {
-        static const enum move_need needs[] = {MOVE_FOR_SICK_LEADER, MOVE_FOR_DEPARTURE,
-                                               MOVE_FOR_LOST_LEADER};
+        static const enum move_need needs[] = {MOVE_FOR_SICK_LEADER, MOVE_FOR_DEPARTURE};
 
         for (size_t i = 0; i < ARRAY_SIZE(needs); i++) {
                 (void)set_up(state);
@@ -66,23 +71,13 @@ static void a_follower_that_was_not_awaited_precedes_only_a_demoted_one(void **s
         assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 1);
 }
 
-static void a_follower_that_was_not_awaited_is_last_after_a_crash_or_a_sigterm(void **state)
+static void a_follower_that_was_not_awaited_is_last_after_a_sigterm(void **state)
 {
         (void)state;
         first->behind = first->has_time = true;
         third->rank = RANK_DEMOTED;
-        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 3);
         leader->draining = true;
         assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 3);
-}
-
-static void among_equal_ranks_a_failover_avoids_the_follower_that_lost_the_leader_first(void **state)
-{
-        (void)state;
-        first->unreachable = first->unconfirmed = &only_leader;
-        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 3);
-        third->rank = RANK_DEMOTED;
-        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
 }
 
 static void a_demotion_waits_for_a_lagging_follower_of_a_better_rank(void **state)
@@ -118,16 +113,52 @@ static void only_a_failover_does_not_wait_for_a_response(void **state)
         assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
 }
 
-static void a_failover_compares_followers_that_have_all_lost_the_leader(void **state)
+static void in_a_failover_the_longest_log_leads_and_ranks_decide_among_equals(void **state)
 {
         (void)state;
-        first->unreachable = third->unreachable = third->unconfirmed = &only_leader;
+        ends_at(first, 4, 90);
+        ends_at(third, 4, 91);
         third->rank = RANK_DEMOTED;
+        third->behind = third->leaving = third->draining = third->recallable = true;
         assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 3);
-        first->unconfirmed = &only_leader;
+        ends_at(third, 3, 200);
         assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
+        ends_at(third, 4, 90);
         first->behind = true;
+        first->unreachable = &only_leader;
+        *third = (struct election_replica){.id = 3, .assigned = true, .alive = true, .tail = first->tail};
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
+        first->rank = RANK_DEMOTED;
         assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 3);
+        third->draining = third->recallable = true;
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
+}
+
+static void a_longer_log_counts_only_if_its_replica_can_serve_it(void **state)
+{
+        (void)state;
+        ends_at(first, 4, 90);
+        ends_at(third, 4, 91);
+        third->sick = true;
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
+        first->sick = true;
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 3);
+        third->draining = true; /* its process is about to exit */
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
+}
+
+static void a_member_without_a_report_is_passed_over_unless_it_is_kafka(void **state)
+{
+        (void)state;
+        ends_at(third, -1, 0);
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
+        first->reports = true;
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 3);
+        third->tail.integrity = LOG_UNREPORTED;
+        first->voice = VOICE_SILENT;
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 3);
+        third->draining = third->recallable = true;
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
 }
 
 int main(void)
@@ -135,15 +166,15 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup(a_complete_follower_is_chosen_although_it_is_demoted, set_up),
                 cmocka_unit_test_setup(a_follower_that_was_not_awaited_precedes_only_a_demoted_one, set_up),
-                cmocka_unit_test_setup(a_follower_that_was_not_awaited_is_last_after_a_crash_or_a_sigterm,
-                                       set_up),
-                cmocka_unit_test_setup(
-                        among_equal_ranks_a_failover_avoids_the_follower_that_lost_the_leader_first, set_up),
+                cmocka_unit_test_setup(a_follower_that_was_not_awaited_is_last_after_a_sigterm, set_up),
                 cmocka_unit_test_setup(a_demotion_waits_for_a_lagging_follower_of_a_better_rank, set_up),
                 cmocka_unit_test_setup(a_preference_crosses_no_broken_link_but_a_frozen_leader_is_none,
                                        set_up),
                 cmocka_unit_test_setup(only_a_failover_does_not_wait_for_a_response, set_up),
-                cmocka_unit_test_setup(a_failover_compares_followers_that_have_all_lost_the_leader, set_up),
+                cmocka_unit_test_setup(in_a_failover_the_longest_log_leads_and_ranks_decide_among_equals,
+                                       set_up),
+                cmocka_unit_test_setup(a_longer_log_counts_only_if_its_replica_can_serve_it, set_up),
+                cmocka_unit_test_setup(a_member_without_a_report_is_passed_over_unless_it_is_kafka, set_up),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

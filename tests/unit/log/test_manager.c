@@ -602,6 +602,20 @@ static int quiet_setup(void **state)
         return tmpdir_setup(state);
 }
 
+static void a_crash_is_told_from_a_restored_snapshot(void **state)
+{
+        for (int64_t in_sync_epoch = 20; in_sync_epoch <= 25; in_sync_epoch += 5) {
+                struct log_manager *m = open_manager(state, 1);
+
+                (void)get(m, "t", 0);
+                log_manager_add_broker_epoch(m, in_sync_epoch == 20 ? 20 : 22);
+                log_manager_store_broker_epochs(m);
+                log_manager_free(m);
+                assert_int_equal(integrity_after_restart(state, in_sync_epoch + 1, in_sync_epoch),
+                                 in_sync_epoch == 20 ? LOG_UNVERIFIED : LOG_DAMAGED);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -633,6 +647,7 @@ int main(void)
                 T(many_logs_close_clean_and_open_again),
                 T(each_visits_every_log_once),
 #undef T
+                cmocka_unit_test(a_crash_is_told_from_a_restored_snapshot),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -786,6 +786,23 @@ static void a_new_epoch_of_the_same_leader_gives_a_stuck_follower_no_more_time(v
         leader_done(&l);
 }
 
+static void below_the_minimum_a_follower_joins_only_when_it_has_caught_up(void **state)
+{
+        struct leader l = leading(three, 1, 10, 10);
+        struct leader_effects e;
+
+        (void)state;
+        leader_set_min_isr(&l, 2, 0, &e);
+        (void)append(&l, 5000, 0);
+        assert_false(fetch(&l, 2, 10, 1).propose);
+        assert_false(fetch(&l, 2, 4999, 2).propose);
+        (void)append(&l, 9000, 3);
+        assert_false(fetch(&l, 2, 5000, 3 + LAG).propose); /* that was the end too long ago */
+        (void)append(&l, 9001, 4 + LAG);
+        assert_true(fetch(&l, 2, 9000, 5 + LAG).propose);
+        leader_done(&l);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -830,6 +847,7 @@ int main(void)
                 cmocka_unit_test(an_isr_member_outside_the_assignment_still_counts),
                 cmocka_unit_test(who_has_left_the_assignment_and_the_isr_holds_nobody_up),
                 cmocka_unit_test(a_new_epoch_of_the_same_leader_gives_a_stuck_follower_no_more_time),
+                cmocka_unit_test(below_the_minimum_a_follower_joins_only_when_it_has_caught_up),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
