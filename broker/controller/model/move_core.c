@@ -43,7 +43,7 @@ static bool awaits_verification(const struct move *m, const struct move_facts *f
 
 static bool successor_lacks_records(const struct move *m, const struct move_facts *f)
 {
-        return m->state != MOVE_NONE && m->successor == f->successor && (m->missing > 0 || m->lacked_records);
+        return m->successor == f->successor && (m->missing > 0 || m->lacked_records);
 }
 
 /* An announcement would hold up the writes with acks=1 for a successor that cannot fetch them. That helps

@@ -1,4 +1,4 @@
-foreach name : ['assignment_core', 'election_core', 'history_core', 'recovery_core', 'relapse_core', 'isr_core', 'move_core', 'drain_core', 'slot_core', 'config_core', 'stop_check_core', 'ruling_core', 'outcome_core', 'standing_core', 'successor_core', 'needed_replica', 'shutdown_copy_core', 'estimate_core', 'context', 'state']
+foreach name : ['assignment_core', 'election_core', 'history_core', 'recovery_core', 'relapse_core', 'isr_core', 'move_core', 'drain_core', 'slot_core', 'config_core', 'stop_check_core', 'ruling_core', 'outcome_core', 'standing_core', 'successor_core', 'tail_core', 'needed_replica', 'shutdown_copy_core', 'estimate_core', 'context', 'state']
     test('controller/' + name,
         executable('test_controller_' + name, 'test_' + name + '.c', dependencies: [controller_dep, cmocka_dep]),
         suite: 'unit', protocol: 'exitcode')

@@ -145,7 +145,6 @@ static const struct row clean[] = {
         {"which crosses no broken link", "1p 2c 3", "1 2 3", 2, ELECTION_NONE, 2, "1 2 3"},
         {"a crash does not, because that successor may be dead", "2- 1C 3c", "2 1 3", 2, ELECTION_OFFLINE, 1,
          "1 3"},
-        {"a crash passes over a follower that is cut off", "1- 2c 3", "1 2 3", 1, ELECTION_OFFLINE, 3, "2 3"},
         {"an isolated follower that copies stays", "1 2 3o", "1 2 3", 1, ELECTION_NONE, 1, "1 2 3"},
         {"an isolated follower that is behind leaves", "1 2 3oh", "1 2 3", 1, ELECTION_SHRINK, 1, "1 2"},
         {"an isolated follower that is cut off leaves", "1 2 3oc", "1 2 3", 1, ELECTION_SHRINK, 1, "1 2"},

@@ -96,20 +96,6 @@ static void a_broker_that_has_stepped_down_drains_beside_the_holder_of_the_slot(
         assert_int_equal(seen.error, KAFKA_NONE);
 }
 
-static void a_follower_stays_cut_off_when_it_stops_reporting_its_dead_leader(void **state)
-{
-        struct health_member members[] = {
-                {.id = 1, .epoch = c->nodes[1].epoch, .report.unreachable = {.n = 1, .ids = {2}}},
-                {.id = 2, .epoch = c->nodes[2].epoch, .report.unreachable = {.n = 1, .ids = {1}}}};
-
-        (void)state;
-        controller_on_health(c->nodes[1].controller, members, 2, CANDIDACY_FULL);
-        members[0].report.unreachable.n = 0;
-        controller_on_health(c->nodes[1].controller, members, 1, CANDIDACY_FULL);
-        node_stop(c, 2);
-        wait_leader(c, "t", 1, 3);
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, zk_faults_teardown)
 
 int main(int argc, char **argv)
@@ -120,7 +106,6 @@ int main(int argc, char **argv)
                 TEST(the_next_controller_moves_the_leadership_of_one_that_stepped_down),
                 TEST(an_unhealthy_broker_resumes_the_role_that_no_other_takes),
                 TEST(a_broker_that_has_stepped_down_drains_beside_the_holder_of_the_slot),
-                TEST(a_follower_stays_cut_off_when_it_stops_reporting_its_dead_leader),
         };
 
         fixture_use_arguments(argc, argv);

@@ -156,6 +156,7 @@ static void a_leader_that_has_stepped_down_leaves_the_risk_unknown(void **state)
 
         (void)state;
         assert_int_equal(decide_at(&m, 1), MOVE_FORCE);
+        assert_true(move_is_cut_short(&m, 2, false));
 }
 
 static void a_sick_leader_waits_four_seconds_for_its_successor(void **state)
@@ -279,6 +280,66 @@ static void no_move_is_forced_to_a_silent_successor_or_by_a_caller_that_may_decl
         assert_int_equal(move_decide(&m, &f), MOVE_FORCE);
 }
 
+static void no_hurry_forces_a_move_before_its_time(void **state)
+{
+        const struct {
+                struct move_facts facts;
+                int64_t missing;
+        } cases[] = {
+                {{.signalled = true}, 7},
+                {{.deadline_ms = 1}, 7},
+                {{.overruled = true}, 0},
+                {{.signalled = true, .cut_off = true}, 0},
+                {{.signalled = true, .cut_off = true, .overruled = true}, 7},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+                struct move m = reported(false, cases[i].missing);
+                struct move_facts f = cases[i].facts;
+
+                f.successor = 2;
+                f.leader_epoch = 5;
+                f.supported = true;
+                f.now_ms = START_MS + 1;
+                assert_int_equal(move_decide(&m, &f), MOVE_WAIT);
+        }
+}
+
+static void a_force_asks_about_a_cut_off_successor_unless_it_is_known_to_lag(void **state)
+{
+        struct move fresh = {0}, lagging = reported(false, 7), healed = lagging;
+        struct move_facts f = facts_at(1);
+
+        (void)state;
+        f.cut_off = true;
+        assert_int_equal(move_decide(&fresh, &f), MOVE_WAIT);
+        assert_false(move_on_report(&fresh, 2, 0, true, 0, f.now_ms));
+        assert_int_equal(move_decide(&healed, &f), MOVE_POLL);
+        f.cut_off = false;
+        f.unheard = true;
+        assert_int_equal(move_decide(&healed, &f), MOVE_WAIT);
+        f.unheard = false;
+        f.cut_off = f.overruled = true;
+        assert_int_equal(move_decide(&fresh, &f), MOVE_POLL);
+        assert_int_equal(move_decide(&healed, &f), MOVE_POLL);
+        f.successor = 3;
+        (void)move_decide(&lagging, &f);
+        assert_true(move_is_announced(&lagging));
+}
+
+static void only_a_reported_lag_becomes_slow(void **state)
+{
+        struct move polling = {0}, lagging = reported(false, 7);
+
+        (void)state;
+        assert_int_equal(decide_at(&polling, 0), MOVE_POLL);
+        assert_true(polling.due_ms > START_MS); /* or its timer would spin */
+        assert_false(move_is_slow(&polling, START_MS + HOUR_MS));
+        assert_false(move_is_slow(&lagging, START_MS + 1));
+        assert_true(move_is_slow(&lagging, START_MS + 1000));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -299,6 +360,9 @@ int main(void)
                 cmocka_unit_test(the_wait_for_an_unverified_successor_is_bounded),
                 cmocka_unit_test(a_wait_for_verification_releases_the_leader_from_its_promise),
                 cmocka_unit_test(no_move_is_forced_to_a_silent_successor_or_by_a_caller_that_may_decline),
+                cmocka_unit_test(no_hurry_forces_a_move_before_its_time),
+                cmocka_unit_test(a_force_asks_about_a_cut_off_successor_unless_it_is_known_to_lag),
+                cmocka_unit_test(only_a_reported_lag_becomes_slow),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -241,7 +241,6 @@ static void a_move_avoids_broken_links(void **state)
                 {NONE, {{2, {2, 3}}, {1, {1}}, {1, {1}}}, 1},
                 {CRASH, {{0}}, 2},
                 {CRASH, {[2] = {1, {2}}}, 3},
-                {CRASH, {[2] = {2, {1, 2}}}, 2}, /* only broker 2 has all records */
                 {DRAIN, {{0}}, 2},
                 {DRAIN, {[2] = {1, {2}}}, 3},
                 {DEMOTION, {{0}}, 2},

@@ -13,23 +13,25 @@ static struct election_replica replicas[3];
 static struct election_replica *const first = &replicas[0], *const leader = &replicas[1],
                                       *const third = &replicas[2];
 
+static struct election_input in;
+
 static int set_up(void **state)
 {
         (void)state;
         for (int i = 0; i < 3; i++)
                 replicas[i] = (struct election_replica){.id = isr[i], .assigned = true, .alive = true};
+        in = (struct election_input){.has_state = true,
+                                     .leader = 2,
+                                     .isr = isr,
+                                     .n_isr = 3,
+                                     .replicas = replicas,
+                                     .n_replicas = 3};
         return 0;
 }
 
 /* 0: none. */
 static int32_t chosen(enum move_need need)
 {
-        const struct election_input in = {.has_state = true,
-                                          .leader = 2,
-                                          .isr = isr,
-                                          .n_isr = 3,
-                                          .replicas = replicas,
-                                          .n_replicas = 3};
         const struct election_replica *r;
 
         leader->alive = need != MOVE_FOR_LOST_LEADER;
@@ -161,6 +163,98 @@ static void a_member_without_a_report_is_passed_over_unless_it_is_kafka(void **s
         assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
 }
 
+static void only_the_links_of_live_members_count(void **state)
+{
+        (void)state;
+        leader->unreachable = &only_first;
+        assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 3);
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
+        in.isr = (const int32_t[]){1, 3};
+        in.n_isr = 2;
+        assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 1);
+}
+
+static void an_optional_move_needs_a_fit_successor(void **state)
+{
+        (void)state;
+        leader->rank = third->rank = RANK_DEMOTED;
+        assert_int_equal(chosen(MOVE_FOR_DEMOTION), 1);
+        first->bounced = true;
+        assert_int_equal(chosen(MOVE_FOR_DEMOTION), 0);
+        first->bounced = false;
+        first->sick = true;
+        assert_int_equal(chosen(MOVE_FOR_DEMOTION), 0);
+        assert_int_equal(chosen(MOVE_FOR_PREFERENCE), 0);
+        leader->sick = true;
+        first->voice = VOICE_ASKED;
+        assert_int_equal(chosen(MOVE_FOR_PREFERENCE), 1);
+}
+
+static void a_leader_that_is_gone_has_no_rank_and_no_links(void **state)
+{
+        (void)state;
+        first->unreachable = &only_leader;
+        leader->bounced = true;
+        assert_int_equal(chosen(MOVE_FOR_PREFERENCE), 1);
+        leader->bounced = leader->alive = false;
+        assert_ptr_equal(choose_successor(&in, MOVE_FOR_PREFERENCE).replica, first);
+        in.leader = -1;
+        assert_int_equal(chosen(MOVE_FOR_PREFERENCE), 1);
+        assert_int_equal(chosen(MOVE_FOR_DEMOTION), 0);
+}
+
+static void only_a_departure_that_can_wait_excuses_a_busy_follower(void **state)
+{
+        (void)state;
+        first->behind = first->has_time = true;
+        third->rank = RANK_DEMOTED;
+        assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 1);
+        assert_int_equal(chosen(MOVE_FOR_SICK_LEADER), 3);
+        first->unreachable = &only_leader;
+        assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 3);
+}
+
+static void ranks_decide_among_followers_that_all_lag(void **state)
+{
+        (void)state;
+        first->behind = third->behind = true;
+        first->rank = RANK_DEMOTED;
+        assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 3);
+}
+
+static void a_planned_move_breaks_ties_in_order(void **state)
+{
+        (void)state;
+        first->leaders = 1;
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 1);
+        assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 3);
+        first->announced = true;
+        assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 1);
+        first->slow = true;
+        assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 3);
+        third->unverified = true;
+        assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 1);
+}
+
+static void a_sound_replica_is_awaited_and_the_likelier_one_is_named(void **state)
+{
+        (void)state;
+        leader->sick = third->sick = true;
+        first->voice = VOICE_SILENT;
+        assert_int_equal(chosen(MOVE_FOR_DEPARTURE), 0);
+        third->sick = false;
+        third->voice = VOICE_ASKED;
+        assert_ptr_equal(choose_successor(&in, MOVE_FOR_DEPARTURE).unheard, third);
+}
+
+static void a_log_that_retention_has_emptied_is_compared_by_its_offset(void **state)
+{
+        (void)state;
+        ends_at(first, 4, 90);
+        ends_at(third, -1, 91);
+        assert_int_equal(chosen(MOVE_FOR_LOST_LEADER), 3);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -175,6 +269,14 @@ int main(void)
                                        set_up),
                 cmocka_unit_test_setup(a_longer_log_counts_only_if_its_replica_can_serve_it, set_up),
                 cmocka_unit_test_setup(a_member_without_a_report_is_passed_over_unless_it_is_kafka, set_up),
+                cmocka_unit_test_setup(only_the_links_of_live_members_count, set_up),
+                cmocka_unit_test_setup(an_optional_move_needs_a_fit_successor, set_up),
+                cmocka_unit_test_setup(a_leader_that_is_gone_has_no_rank_and_no_links, set_up),
+                cmocka_unit_test_setup(only_a_departure_that_can_wait_excuses_a_busy_follower, set_up),
+                cmocka_unit_test_setup(ranks_decide_among_followers_that_all_lag, set_up),
+                cmocka_unit_test_setup(a_planned_move_breaks_ties_in_order, set_up),
+                cmocka_unit_test_setup(a_sound_replica_is_awaited_and_the_likelier_one_is_named, set_up),
+                cmocka_unit_test_setup(a_log_that_retention_has_emptied_is_compared_by_its_offset, set_up),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
