@@ -61,8 +61,8 @@ class Crash(ClusterCase):
         complete, leader, frozen = self.roles()
         self.write_ahead_of(leader, frozen, complete)
         leader.end_session()
-        row = c.wait_for("a new leader",
-                         lambda: next((p for p in self.cluster.partitions(self.topic) if p["leader"] != leader.id), None))
+        row, = c.wait_for("a new leader",
+                          lambda: [p for p in self.cluster.partitions(self.topic) if p["leader"] != leader.id])
         self.assertEqual((row["leader"], sorted(row["isr"])), (complete.id, sorted([complete.id, frozen.id])))
         frozen.signal(signal.SIGCONT)
         self.assert_leads_with_every_record(complete)
