@@ -86,13 +86,17 @@ static void free_response(void *userdata)
         (void)replica_response_free(userdata);
 }
 
-/* A slow client's records may have left the page cache since the fetch found them there. */
-static bool load_if_cold(const struct net_part *rest, void (*resume)(void *), void *conn)
+/* A slow client's records may have left the page cache since the fetch found them there. If they come back
+ * corrupt, the connection is closed, and the client's next fetch finds the damage. */
+static int load_if_cold(const struct net_part *rest, void (*resume)(void *), void *conn)
 {
         struct cache_miss miss;
+        int r = segment_loan_prepare(rest->userdata, rest->position, &miss);
 
-        return segment_loan_misses(rest->userdata, rest->position, &miss) &&
-               cache_load_start(&miss, resume, conn) == 0;
+        if (r <= 0)
+                return r;
+        r = cache_load_start(&miss, resume, conn);
+        return r < 0 ? r : 1;
 }
 
 /* What the encoder has left out, with the files of those that are not in memory. */

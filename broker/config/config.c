@@ -347,7 +347,7 @@ static const struct config_row rows[] = {
          "9223372036854775807", 0, INT64_MAX,
          .help = "Used for each of the two limits above that is not set."},
         {"log.retention.ms", CONFIG_INT64, AT(log_retention_ms), "604800000",
-         .help = "Age in milliseconds at which whole segments are deleted; -1: never."},
+         .help = "Milliseconds after its last write at which a whole segment is deleted; -1: never."},
         {"log.retention.minutes", CONFIG_INT32, AT(log_retention_minutes), "10080",
          .help = "Used if log.retention.ms is not set."},
         {"log.retention.hours", CONFIG_INT32, AT(log_retention_hours), "168",

@@ -47,9 +47,11 @@ static bool too_old(const struct partition_log *l, const struct segment *s, int6
                 limit = MIN(limit, l->config.max_compaction_lag_ms);
         if (limit <= 0)
                 return false;
-        if (s->first_timestamp >= 0 && max_timestamp >= 0)
-                return max_timestamp - s->first_timestamp > limit;
-        return now_ms - s->created_ms > limit;
+        /* Timestamps that stand still, or a first one from the future, must not keep the segment open,
+         * because each append renews its retention. They count too, since a restart forgets when it was
+         * created. */
+        return now_ms - s->created_ms > limit ||
+               (s->first_timestamp >= 0 && max_timestamp >= 0 && max_timestamp - s->first_timestamp > limit);
 }
 
 static bool must_roll(const struct partition_log *l, size_t pending, const struct batch_meta *b,

@@ -24,6 +24,7 @@
 #include "log/compaction_core.h"
 #include "log/log_damage.h"
 #include "log/log_damage_internal.h"
+#include "log/segment_age.h"
 
 #define CHUNK     (1u << 20) /* bytes read and written at once, unless a batch is larger */
 #define METAS_MAX 64
@@ -169,23 +170,29 @@ static struct batches batches_of(struct log_compaction *c, struct segment *s)
 
 /* --- begin --- */
 
+static bool is_older_than(struct segment *s, int64_t span_ms, int64_t now_ms)
+{
+        enum age age;
+
+        return segment_age(s, false, now_ms, span_ms, &age) == 0 && age == AGE_OLD;
+}
+
 /* Is the newest record of @s old enough to be compacted away? */
 static bool is_settled(const struct partition_log *l, struct segment *s, int64_t now_ms)
 {
-        int64_t newest;
-
-        return l->config.min_compaction_lag_ms <= 0 || (segment_read_max_timestamp(s, &newest) == 0 &&
-                                                        newest <= now_ms - l->config.min_compaction_lag_ms);
+        return l->config.min_compaction_lag_ms <= 0 ||
+               is_older_than(s, l->config.min_compaction_lag_ms, now_ms);
 }
 
-/* Has the oldest record that was not compacted yet waited too long? */
+/* Has the oldest record that was not compacted yet waited too long? Its timestamp may lie in the future, so
+ * the segment's age counts too. */
 static bool is_overdue(const struct partition_log *l, struct segment *s, int64_t now_ms)
 {
+        const int64_t lag_ms = l->config.max_compaction_lag_ms;
         struct batch_meta first;
 
-        return l->config.max_compaction_lag_ms < INT64_MAX &&
-               segment_locate(s, s->base_offset, &first) == 0 &&
-               now_ms - first.max_timestamp > l->config.max_compaction_lag_ms;
+        return lag_ms < INT64_MAX && segment_locate(s, s->base_offset, &first) == 0 &&
+               (now_ms - first.max_timestamp > lag_ms || is_older_than(s, lag_ms, now_ms));
 }
 
 static int64_t end_of(const struct partition_log *l, size_t i)
@@ -459,19 +466,6 @@ static int filter_segment(struct log_compaction *c, struct segment *s, bool last
         return r < 0 ? r : write_out(c, metas, &n);
 }
 
-/* Retention by time goes by the file's when records have none. */
-static void copy_times(const struct segment *from, const struct segment *to)
-{
-        char path[PATH_MAX];
-        struct stat st;
-
-        if (segment_own_path(from, SEGMENT_SUFFIX_LOG, path) < 0 || stat(path, &st) < 0 ||
-            segment_own_path(to, SEGMENT_SUFFIX_LOG, path) < 0)
-                return;
-        (void)utimensat(AT_FDCWD, path, (const struct timespec[2]){st.st_atim, st.st_mtim},
-                        0); /* then it goes later */
-}
-
 static int write_group(struct log_compaction *c)
 {
         int r = segment_create_beside(c->sources.items[c->at], SEGMENT_SUFFIX_CLEANED, &c->cleaned);
@@ -490,7 +484,7 @@ static int write_group(struct log_compaction *c)
         if (r == 0 && c->sum.purged_end > 0)
                 r = log_prepare_purge(c->log, c->generation, c->sum.purged_end, &c->purge);
         if (r == 0)
-                copy_times(c->sources.items[c->at + c->n - 1], c->cleaned);
+                segment_inherit_age(c->sources.items[c->at + c->n - 1], c->cleaned);
         return r;
 }
 

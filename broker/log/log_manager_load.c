@@ -175,16 +175,17 @@ struct loading {
         struct managed_log *_Atomic failed;
 };
 
-/* A checkpoint has no checksum, and followers obey a log start offset that is too high. Whatever
- * advances that offset first rewrites the epoch checkpoint to begin there, so the two must agree. */
-static bool is_start_credible(const struct managed_log *l, int64_t offset)
+/* A checkpoint may have no checksum, and followers obey a log start offset that is too high. Whatever
+ * advances that offset first rewrites the epoch checkpoint to begin there, so only what both files say
+ * counts. After a power failure during one deletion, that is still the offset of the previous one. */
+static int64_t credible_start(const struct managed_log *l, int64_t offset)
 {
         if (offset <= l->log->stored_epochs_start)
-                return true;
+                return offset;
         slog_warning("log-start-ignored",
                      "log-start-offset-checkpoint contradicts the log; deleted records may reappear",
                      SL_STR("dir", partition_log_dir(l->log)), SL_INT("offset", offset));
-        return false;
+        return l->log->stored_epochs_start;
 }
 
 static int load_one(const struct log_manager *m, struct managed_log *l)
@@ -200,10 +201,11 @@ static int load_one(const struct log_manager *m, struct managed_log *l)
         if (r < 0)
                 return r;
         managed_log_attach(l);
-        if (saved && saved->at[CHECKPOINT_START] > 0 && is_start_credible(l, saved->at[CHECKPOINT_START]))
-                r = partition_log_restore_start(l->log, saved->at[CHECKPOINT_START]);
+        if (saved && saved->at[CHECKPOINT_START] > 0)
+                r = partition_log_restore_start(l->log, credible_start(l, saved->at[CHECKPOINT_START]));
         if (r < 0)
                 return r;
+        atomic_store(&l->log->stored_start, partition_log_start_offset(l->log));
         l->hw = saved ? MIN(saved->at[CHECKPOINT_HW], partition_log_end_offset(l->log)) : 0; /* KAFKA-539 */
         l->log->committed_end = saved ? saved->at[CHECKPOINT_HW] : 0;
         l->continuity.damaged = l->log->committed_end > partition_log_trusted_end(l->log);

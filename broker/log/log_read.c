@@ -13,6 +13,7 @@ struct reading {
         int64_t bound;
         size_t max_bytes;
         bool min_one;
+        bool verifies; /* the reader may not check CRCs itself */
         struct buf *out;
         struct segment_loan *loan; /* NULL: copy */
         size_t n;                  /* the result */
@@ -46,11 +47,13 @@ static int trim(struct segment *s, int64_t position, int64_t offset, size_t star
         const uint8_t *first = rd->out->data + start, *keep = first;
         struct record_batch_iter it = record_batch_iter(first, rd->out->len - start);
         struct record_batch b, after;
+        const bool verifies = rd->verifies && !segment_is_fresh(s, position);
         int64_t next = offset;
         int r;
 
         while ((r = record_batch_iter_next(&it, &b)) > 0 && record_batch_last_offset(&b) < rd->bound) {
-                if ((keep > first && b.base_offset < next) || b.last_offset_delta < 0)
+                if ((keep > first && b.base_offset < next) || b.last_offset_delta < 0 ||
+                    (verifies && record_batch_check(&b) < 0))
                         r = -EBADMSG;
                 else if ((keep == first || b.base_offset > next) &&
                          (record_batch_parse(it.pos, (size_t)(it.end - it.pos), &after) < 0 ||
@@ -84,7 +87,8 @@ static int copy(struct segment *s, int64_t position, int64_t offset, size_t want
 }
 
 /* @next: where the segment behind begins. */
-static int lend(struct segment *s, int64_t position, size_t want, int64_t next, struct reading *rd)
+static int lend(struct segment *s, int64_t offset, int64_t position, size_t want, int64_t next,
+                struct reading *rd)
 {
         int64_t end = position + (int64_t)want;
         struct batch_meta b;
@@ -101,7 +105,7 @@ static int lend(struct segment *s, int64_t position, size_t want, int64_t next, 
         if (r == 0 && end <= position)
                 r = -EBADMSG; /* offsets are not in order */
         if (r == 0)
-                r = segment_lend(s, position, (size_t)(end - position), rd->loan);
+                r = segment_lend(s, offset, position, (size_t)(end - position), rd->loan);
         if (r == 0)
                 rd->n = rd->loan->len;
         return r;
@@ -184,7 +188,7 @@ static int read_segment(struct segment *s, int64_t offset, int64_t next, struct 
                 return r;
         /* consumer_read() must see batches that may all be empty. */
         if (rd->loan && !damaged && b.n_records > 0 && want >= MIN_LOAN_BYTES &&
-            lend(s, b.position, want, next, rd) == 0)
+            lend(s, offset, b.position, want, next, rd) == 0)
                 return 0;
         r = copy(s, b.position, offset, want, rd);  /* which says what is wrong, if anything is */
         if (r == -ENODATA && want > (size_t)b.size) /* the file may be truncated behind this batch */
@@ -238,12 +242,11 @@ static int read_with_aborted(struct partition_log *l, int64_t offset, struct rea
         return r;
 }
 
-int partition_log_read_or_lend(struct partition_log *l, int64_t offset, int64_t bound, size_t max_bytes,
-                               bool min_one, struct buf *out, size_t *ret_n, struct segment_loan *ret_loan,
-                               struct buf *aborted)
+static int read_log(struct partition_log *l, int64_t offset, struct reading rd, size_t *ret_n,
+                    struct buf *aborted)
 {
-        struct reading rd = {
-                .bound = bound, .max_bytes = max_bytes, .min_one = min_one, .out = out, .loan = ret_loan};
+        struct segment_loan *ret_loan = rd.loan;
+        struct buf *out = rd.out;
         size_t out_len = out->len, aborted_len = aborted ? aborted->len : 0;
         int r;
 
@@ -266,10 +269,26 @@ int partition_log_read_or_lend(struct partition_log *l, int64_t offset, int64_t 
         return r;
 }
 
+int partition_log_read_or_lend(struct partition_log *l, int64_t offset, int64_t bound, size_t max_bytes,
+                               bool min_one, struct buf *out, size_t *ret_n, struct segment_loan *ret_loan,
+                               struct buf *aborted)
+{
+        const struct reading rd = {.bound = bound,
+                                   .max_bytes = max_bytes,
+                                   .min_one = min_one,
+                                   .verifies = true,
+                                   .out = out,
+                                   .loan = ret_loan};
+
+        return read_log(l, offset, rd, ret_n, aborted);
+}
+
 int partition_log_read(struct partition_log *l, int64_t offset, int64_t bound, size_t max_bytes, bool min_one,
                        struct buf *out, size_t *ret_n)
 {
-        return partition_log_read_or_lend(l, offset, bound, max_bytes, min_one, out, ret_n, NULL, NULL);
+        const struct reading rd = {.bound = bound, .max_bytes = max_bytes, .min_one = min_one, .out = out};
+
+        return read_log(l, offset, rd, ret_n, NULL);
 }
 
 /* --- counting --- */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "log/log_damage_internal.h"
+#include "log/segment_age.h"
 #include "wire/record_batch.h"
 
 #define STEP_BYTES ((size_t)1 << 20)
@@ -207,6 +208,8 @@ static int finish_output(struct log_repair *p)
                 r = close_gap(p);
         if (r == 0)
                 r = segment_seal(p->new);
+        if (r == 0)
+                segment_inherit_age(p->old, p->new);
         if (r == 0)
                 r = segment_sync(p->new);
         if (r == 0)

@@ -4,114 +4,19 @@
 #include "log/log_damage_internal.h"
 
 #include <errno.h>
-#include <limits.h>
-#include <sys/stat.h>
 
 #include "base/slog.h"
 #include "log/checkpoint.h"
 #include "log/log_dir.h"
-#include "log/segment_verify.h"
+#include "log/segment_age.h"
 
-#define FUTURE_MS (INT64_C(3600) * 1000) /* Kafka 4's default for message.timestamp.after.max.ms */
-
-static int written_ms(struct segment *s, int64_t *ret)
+static void note_blocked(const struct partition_log *l, struct segment *s, bool blocks)
 {
-        char path[PATH_MAX];
-        struct stat st;
-        int r = segment_own_path(s, SEGMENT_SUFFIX_LOG, path);
-
-        if (r < 0)
-                return r;
-        if (stat(path, &st) < 0)
-                return -errno;
-        *ret = (int64_t)st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000;
-        return 0;
-}
-
-/* The largest timestamp, or when the file was written last if its batches have none. */
-static int newest_timestamp(struct segment *s, bool active, int64_t *ret)
-{
-        int r = 0;
-
-        pthread_mutex_lock(&s->lock);
-        *ret = active ? s->max_timestamp : -1;
-        pthread_mutex_unlock(&s->lock);
-        if (!active)
-                r = segment_read_max_timestamp(s, ret);
-        return r < 0 || *ret >= 0 ? r : written_ms(s, ret);
-}
-
-/* Batch headers and the time index are read without a checksum. If the file was last written before
- * @cutoff_ms, that confirms them independently, and the segment need not be read. */
-static bool is_file_expired(struct segment *s, int64_t cutoff_ms)
-{
-        int64_t written = 0;
-
-        return written_ms(s, &written) == 0 && written < cutoff_ms;
-}
-
-/* As newest_timestamp(), but a result before @cutoff_ms is confirmed. */
-static int confirmed_timestamp(struct segment *s, bool active, int64_t cutoff_ms, int64_t *ret)
-{
-        int r = newest_timestamp(s, active, ret);
-
-        if (r < 0 || *ret >= cutoff_ms || is_file_expired(s, cutoff_ms))
-                return r;
-        while ((r = segment_verify_max_timestamp(s, ret)) == 0)
-                ;
-        return r < 0 || *ret >= 0 ? MIN(r, 0) : written_ms(s, ret);
-}
-
-/* 1: @s has expired. 0: call again. Negative: retention stops here, or finds the error again. */
-static int prepare_segment(struct segment *s, bool active, int64_t cutoff_ms)
-{
-        int64_t newest = -1;
-        int r = newest_timestamp(s, active, &newest);
-
-        if (r < 0 || newest >= cutoff_ms)
-                return -ECANCELED;
-        return is_file_expired(s, cutoff_ms) ? 1 : segment_verify_max_timestamp(s, &newest);
-}
-
-int64_t partition_log_retention_ms(const struct partition_log *l)
-{
-        return l->config.cleanup & CLEANUP_DELETE ? l->config.retention_ms : -1;
-}
-
-void partition_log_verify_expired(struct partition_log *l, int64_t cutoff_ms, const atomic_bool *stop)
-{
-        int64_t offset = 0, next;
-        int r = 0;
-
-        while (r >= 0 && offset < INT64_MAX && !atomic_load(stop)) {
-                struct segment *s;
-
-                pthread_rwlock_rdlock(&l->content);
-                s = log_segment_for(l, offset, &next);
-                r = atomic_load(&s->condition) == SEGMENT_DAMAGED
-                            ? 1
-                            : prepare_segment(s, next == INT64_MAX, cutoff_ms);
-                segment_unref(s);
-                pthread_rwlock_unlock(&l->content);
-                if (r > 0)
-                        offset = next;
-        }
-}
-
-/* As in Kafka, a record stays until retention.ms after its own timestamp, and so do all later ones. */
-static void note_future(const struct partition_log *l, struct segment *s, int64_t newest, int64_t now_ms)
-{
-        int64_t written = 0;
-        bool blocks = newest > now_ms + FUTURE_MS && written_ms(s, &written) == 0 &&
-                      written < now_ms - l->config.retention_ms;
-
         if (blocks && !s->blocks_retention)
-                slog_warning(
-                        "retention-blocked",
-                        "a timestamp in the future keeps this and all later segments; use DeleteRecords or "
-                        "retention.bytes, and set message.timestamp.after.max.ms",
-                        SL_STR("dir", l->dir), SL_INT("segment", s->base_offset),
-                        SL_INT("timestamp", newest));
+                slog_warning("retention-blocked",
+                             "a segment was written while the clock was ahead, which keeps it and all later "
+                             "segments; touch its .log file, or use DeleteRecords",
+                             SL_STR("dir", l->dir), SL_INT("segment", s->base_offset));
         s->blocks_retention = blocks;
 }
 
@@ -121,23 +26,23 @@ static int first_expired(const struct partition_log *l, int64_t now_ms)
 {
         for (size_t i = 0; l->config.retention_ms >= 0 && i < l->segments.n; i++) {
                 struct segment *s = l->segments.items[i];
-                int64_t newest = -1;
+                enum age age = AGE_YOUNG;
+                int64_t written = 0;
                 int r;
 
                 r = atomic_load(&s->condition) == SEGMENT_DAMAGED
                             ? -EBADMSG
-                            : confirmed_timestamp(s, i + 1 == l->segments.n, now_ms - l->config.retention_ms,
-                                                  &newest);
+                            : segment_age(s, i + 1 == l->segments.n, now_ms, l->config.retention_ms, &age);
                 log_note_read_error(s, s->base_offset, r);
-                if (log_error_is_damage(r) && written_ms(s, &newest) == 0 &&
-                    newest >= now_ms - l->config.retention_ms)
+                if (log_error_is_damage(r) && segment_written_ms(s, &written) == 0 &&
+                    written >= now_ms - l->config.retention_ms)
                         return 0;
                 if (log_error_is_damage(r))
                         continue;
                 if (r < 0)
                         return r;
-                note_future(l, s, newest, now_ms);
-                return newest < now_ms - l->config.retention_ms;
+                note_blocked(l, s, age == AGE_UNKNOWN);
+                return age == AGE_OLD;
         }
         return 0;
 }
@@ -324,7 +229,7 @@ int partition_log_segment_starts(struct partition_log *l, int64_t timestamp, int
                 struct segment *s = log_segment_for(l, bound - 1, &next);
                 int64_t start = MAX(s->base_offset, atomic_load(&l->start_offset));
 
-                r = timestamp == INT64_MAX ? 0 : written_ms(s, &written);
+                r = timestamp == INT64_MAX ? 0 : segment_written_ms(s, &written);
                 segment_unref(s);
                 if (start >= bound)
                         break;

@@ -1,6 +1,6 @@
 /* Looking up a record by its timestamp (ListOffsets). The time index says where to begin; the answer always
  * comes from the batches. */
-#include "log/partition_log_internal.h"
+#include "log/log_damage_internal.h"
 
 #include <errno.h>
 
@@ -74,6 +74,10 @@ static int load_and_search(struct segment *s, const struct batch_meta *meta, con
         r = segment_read(s, meta->position, (size_t)meta->size, &bytes);
         if (r == 0)
                 r = record_batch_parse(bytes.data, bytes.len, &b);
+        if (r == 0 && record_batch_check(&b) < 0) {
+                r = -EBADMSG;
+                log_note_read_error(s, meta->base_offset, r);
+        }
         return r < 0 ? r : search_batch(&b, w, ret);
 }
 

@@ -225,6 +225,7 @@ static int sync_cut(struct partition_log *l, bool below)
  * log's, and may have raised it again. */
 static bool set_offsets(struct partition_log *l, int64_t start, int64_t clean, int64_t end)
 {
+        log_lower_stored_start(l, start);
         atomic_store(&l->start_offset, start);
         atomic_store(&l->clean_offset, clean);
         atomic_store(&l->end_offset, end);

@@ -4,6 +4,7 @@ log_lib = static_library('log', files(
         'log_manager_checkpoints.c', 'log_manager_failure.c', 'log_manager_files.c', 'log_manager_inventory.c', 'log_manager_load.c', 'log_producers.c',
         'log_cut.c', 'log_purge.c', 'log_read.c', 'log_recovery.c', 'log_reindex.c', 'log_repair.c', 'log_retention.c', 'log_set_aside.c', 'log_timestamp.c', 'log_topic_id.c', 'log_transactions.c',
         'log_truncate.c', 'log_survey.c', 'log_txn_rebuild.c', 'partition_log.c', 'produced_core.c',
+        'age_core.c', 'loan_check.c', 'log_start.c', 'segment_age.c',
         'producer_budget_core.c', 'producer_state_core.c', 'segment.c', 'segment_files.c', 'segment_lend.c', 'segment_verify.c', 'sparse_index.c', 'txn_index.c',
     ), include_directories: inc,
     dependencies: [base_dep, wire_dep, threads_dep, json_dep, zlib_dep, lz4_dep, zstd_dep, snappy_dep])

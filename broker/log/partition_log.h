@@ -126,14 +126,15 @@ int partition_log_append_follower(struct partition_log *l, const uint8_t *data, 
 /* Whole batches from the one containing @offset up to @bound (exclusive: HW or LEO), at most @max_bytes, but
  * at least one batch when @min_one. Appends to @out. *ret_n: bytes. -ERANGE: @offset outside [start, LEO].
  * -EBADMSG: damaged on disk, which is recorded (log_damage.h). Reads from one segment, so it may give less
- * than @max_bytes although there is more. Any thread. */
+ * than @max_bytes although there is more. The caller must check the CRCs. Any thread. */
 int partition_log_read(struct partition_log *l, int64_t offset, int64_t bound, size_t max_bytes, bool min_one,
                        struct buf *out, size_t *ret_n) must_check;
-/* The same, but when there are many they are not appended to @out: *ret_loan, which the caller has emptied,
- * says where in a file they are. They are sent later, when the log is not locked: a truncation meanwhile may
- * end the file before them, and nothing else is ever written there. For what is seldom truncated, that is
- * below the high watermark. NULL: append them. For read_committed, @aborted receives the struct aborted_txn
- * that overlap the batches; otherwise it is NULL. Any thread. */
+/* The same for a client: it returns only batches that this process has just written or verified. When there
+ * are many they are not appended to @out: *ret_loan, which the caller has emptied, says where in a file they
+ * are. They are sent later, when the log is not locked: a truncation meanwhile may end the file before them,
+ * and nothing else is ever written there. For what is seldom truncated, that is below the high watermark.
+ * NULL: append them. For read_committed, @aborted receives the struct aborted_txn that overlap the batches;
+ * otherwise it is NULL. Any thread. */
 struct segment_loan;
 int partition_log_read_or_lend(struct partition_log *l, int64_t offset, int64_t bound, size_t max_bytes,
                                bool min_one, struct buf *out, size_t *ret_n, struct segment_loan *ret_loan,
@@ -191,16 +192,10 @@ bool partition_log_flush_wanted(
         const struct partition_log *l); /* a segment was sealed since the last flush. Any thread */
 /* Are there as many records, or as old ones, that are not synced as the topic allows? Any thread. */
 bool partition_log_flush_due(const struct partition_log *l, int64_t now_ms);
-/* Delete whole old segments below @hw by time and size (KAFKA-5634), forget expired producers; returns the
- * number deleted or -errno. The files are only renamed: */
+/* Delete whole old segments below @hw by time (log/age_core.h) and size (KAFKA-5634), forget expired
+ * producers; returns the number deleted or -errno. The files are only renamed: */
 int partition_log_retain(struct partition_log *l, int64_t now_ms, int64_t hw) must_check;
-/* retention.ms if the topic deletes by time; otherwise negative. */
-int64_t partition_log_retention_ms(const struct partition_log *l);
-/* Reads what partition_log_retain() would have to verify under the partition's lock before it deletes the
- * records older than @cutoff_ms. Long, unless *@stop becomes true. Any thread, without the lock. */
-void partition_log_verify_expired(struct partition_log *l, int64_t cutoff_ms, const atomic_bool *stop);
-/* Did partition_log_retain() last keep the oldest segment only because one of its timestamps lies in the
- * future? */
+/* Did partition_log_retain() last keep the oldest segment only because all its times lie in the future? */
 bool partition_log_retention_is_blocked(const struct partition_log *l);
 /* Delete what is before @offset (DeleteRecords, or because the leader did): it can be read no more, and goes
  * from the disk with the last record of its segment. 0 also when the log begins there or later. -ERANGE:

@@ -41,6 +41,8 @@ struct partition_log {
         struct segment_list retired;  /* renamed *.deleted, not yet unlinked. Guarded by @lock */
         uint64_t generation;          /* changes with every truncation. Guarded by @lock */
         _Atomic int64_t start_offset, end_offset, recovery_point, clean_offset;
+        _Atomic int64_t stored_start; /* see log/log_start.h; changed under @lock */
+        int64_t prepared_start;       /* likewise. Guarded by @lock */
         /* A recovery point up to this may stand in the manager's checkpoint although ours is smaller since a
          * truncation; -1: none. */
         _Atomic int64_t checkpointed_bound;
@@ -147,6 +149,9 @@ int log_begin_segment(struct partition_log *l) must_check;
 
 /* log_retention.c: all that is in the log was deleted, but is still in its file. Go on in another one. */
 int log_leave_deleted(struct partition_log *l) must_check;
+
+/* log_start.c: a truncation has moved the start offset to @offset. */
+void log_lower_stored_start(struct partition_log *l, int64_t offset);
 
 /* log_producers.c */
 /* After this the next note of @b cannot fail. */

@@ -132,6 +132,11 @@ static int64_t cached_bytes(const struct segment *s, int fd, int64_t position, i
         return page_cache_resident(fd, position, len + QUERY_EXTRA_BYTES);
 }
 
+bool segment_is_fresh(const struct segment *s, int64_t position)
+{
+        return is_within(s->warmth.fresh_ms, PAGE_TRUST_MS) && position >= s->warmth.fresh_position;
+}
+
 static int require_range(struct segment *s, int64_t position, int64_t least, int64_t *wanted, bool streams)
 {
         int64_t len = *wanted;
@@ -142,7 +147,7 @@ static int require_range(struct segment *s, int64_t position, int64_t least, int
                 return -EAGAIN;
         if (may_wait(s) || is_checked)
                 return 0;
-        if (is_within(s->warmth.fresh_ms, PAGE_TRUST_MS) && position >= s->warmth.fresh_position)
+        if (segment_is_fresh(s, position))
                 return 0;
         fd = segment_file_get(s, 0);
         if (fd < 0)

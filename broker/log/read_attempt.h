@@ -67,6 +67,9 @@ int segment_require_some_records(struct segment *s, int64_t position, int64_t le
 bool segment_is_being_loaded(const struct segment *s);
 /* A load has opened @file, and unless it wanted @only_name, has read all of an index. */
 void segment_note_loaded(struct segment *s, enum segment_file file, bool only_name);
+/* Whether this process has written the bytes from @position on within the last half second. They are then
+ * taken to be cached, and not to have come from the disk. */
+bool segment_is_fresh(const struct segment *s, int64_t position);
 /* Call when appending at @position. */
 void segment_note_fresh(struct segment *s, int64_t position);
 /* A descriptor of its own, for reading, or -errno. It may wait for the disk. */

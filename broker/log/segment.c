@@ -10,7 +10,6 @@
 
 #include "base/clock.h"
 #include "base/fs.h"
-#include "log/segment_verify.h"
 #include "log/txn_index.h"
 #include "wire/record_batch.h"
 
@@ -75,7 +74,6 @@ int segment_new(const char *dir, const atomic_bool *gone, int64_t base_offset, i
         s->index_interval_bytes = index_interval_bytes;
         s->first_timestamp = s->max_timestamp = s->max_timestamp_last_offset = -1;
         s->newest_position = s->newest_base_offset = -1;
-        s->verified_max_timestamp = -1;
         for (int file = 0; size == 0 && file < N_SEGMENT_FILES; file++)
                 atomic_init(&s->warmth.seen_ms[file], clock_mono_ms());
         cached_file_init(&s->file, gone);
@@ -343,12 +341,13 @@ int segment_append(struct segment *s, const void *data, size_t len, struct batch
 
         if (r < 0)
                 return r;
+        if (end == 0)
+                s->created_ms = clock_real_ms();
         segment_note_fresh(s, end);
         pthread_mutex_lock(&s->lock);
         for (size_t i = 0; i < n; i++) {
                 metas[i].position = at;
                 note_locked(s, &metas[i]);
-                segment_note_verified(s, &metas[i]);
                 at += metas[i].size;
         }
         /* Before the lock is free: who hears of the newest batch finds it. */

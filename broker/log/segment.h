@@ -54,14 +54,15 @@ enum segment_condition {
 struct segment {
         atomic_int refs;
         const char *dir; /* the log's, which outlives its segments */
-        int64_t base_offset, created_ms;
+        int64_t base_offset;
+        int64_t created_ms; /* of its first append, or when this process loaded it; the partition's lock */
         const char *_Atomic suffix; /* of its files' names; mostly "" */
         _Atomic int64_t size;       /* bytes of whole batches; grows after they are written */
         _Atomic int64_t lent_end;   /* bytes before it were lent, and may be on their way for long */
         _Atomic int64_t
                 sealed_max_timestamp; /* what segment_read_max_timestamp() found, or SEGMENT_UNKNOWN */
         _Atomic enum segment_condition condition;
-        bool blocks_retention; /* by a timestamp in the future; the partition's lock */
+        bool blocks_retention; /* by times in the future; the partition's lock */
         struct cached_file file;
         struct segment_warmth warmth;
         struct write_behind behind;
@@ -74,8 +75,7 @@ struct segment {
         int64_t first_timestamp;           /* the first batch's largest; -1: unknown or empty */
         int64_t max_timestamp;             /* -1: none. Of a sealed segment: segment_read_max_timestamp() */
         int64_t max_timestamp_last_offset; /* of the batch that has it */
-        int64_t verified_bytes, verified_max_timestamp; /* see log/segment_verify.h */
-        int64_t newest_position, newest_base_offset;    /* the batch appended last; -1: unknown */
+        int64_t newest_position, newest_base_offset; /* the batch appended last; -1: unknown */
         struct {
                 int32_t offset, position; /* of batches that readers want next; position 0: none */
         } hints[SEGMENT_HINTS];
@@ -147,13 +147,19 @@ struct segment_loan {
         int fd;                  /* open until segment_loan_done() */
         int64_t position;
         size_t len;
+        int64_t offset;     /* that was asked for; the first batch holds it */
         int64_t checked_ms; /* when its bytes were last found in the page cache */
+        int64_t intact_ms;  /* when they were last known to be intact; 0: they have been evicted since */
 };
-/* -EBUSY: so many are lent that others may lack descriptors. */
-int segment_lend(struct segment *s, int64_t position, size_t len, struct segment_loan *ret) must_check;
+/* Lends the batches from the one that holds @offset, and verifies those that may have come from the disk.
+ * -EBADMSG: they are corrupt, have a gap or cannot be examined; a copy tells which. -EBUSY: so many are lent
+ * that others may lack descriptors. */
+int segment_lend(struct segment *s, int64_t offset, int64_t position, size_t len, struct segment_loan *ret)
+        must_check;
 void segment_loan_done(struct segment_loan *l); /* [any thread] accepts nothing */
-/* Whether sending the rest of @l from @position would wait for the disk. Then the caller owns *ret. */
-bool segment_loan_misses(struct segment_loan *l, int64_t position, struct cache_miss *ret) must_check;
+/* Call before sending the rest of @l from @position. 0: send it. 1: that would wait for the disk; the caller
+ * owns *ret, and calls again after loading it. -EBADMSG: its bytes are no longer intact. */
+int segment_loan_prepare(struct segment_loan *l, int64_t position, struct cache_miss *ret) must_check;
 /* Were bytes cut off that had been lent? Then nothing may be appended in their place. */
 bool segment_is_cut_short(const struct segment *s);
 

@@ -10,7 +10,6 @@
 
 #include "base/fs.h"
 #include "log/log_damage_internal.h"
-#include "log/segment_verify.h"
 #include "log/txn_index.h"
 
 #define DIRECT_BLOCK 4096 /* a direct write begins and ends with one */
@@ -282,7 +281,6 @@ int segment_truncate(struct segment *s, int64_t position, int64_t offset)
                 return r;
         s->size = position;
         atomic_store(&s->sealed_max_timestamp, SEGMENT_UNKNOWN);
-        segment_forget_verified(s);
         r = txn_index_truncate(s, offset);
         if (r < 0)
                 return r;

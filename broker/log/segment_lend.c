@@ -5,13 +5,15 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "log/loan_check.h"
 #include "log/partition_log_internal.h"
 
 /* A descriptor stays open while its file is being sent, maybe for long. So clients that do not read may pin
  * no more than this many, nor more than half of the files that the logs may have open. */
 #define MAX_LENT 256
 
-#define LOAN_TRUST_MS 50
+#define LOAN_TRUST_MS  50
+#define LOAN_INTACT_MS 1000 /* for so long, no page is taken to be evicted and read again unnoticed */
 
 static atomic_int n_lent;
 
@@ -112,7 +114,7 @@ bool segment_is_cut_short(const struct segment *s)
         return atomic_load(&s->lent_end) > s->size;
 }
 
-int segment_lend(struct segment *s, int64_t position, size_t len, struct segment_loan *ret)
+int segment_lend(struct segment *s, int64_t offset, int64_t position, size_t len, struct segment_loan *ret)
 {
         int most = (int)MIN(file_cache_max() / 2, (size_t)MAX_LENT), fd;
 
@@ -125,26 +127,41 @@ int segment_lend(struct segment *s, int64_t position, size_t len, struct segment
                 (void)atomic_fetch_sub(&n_lent, 1);
                 return fd;
         }
+        *ret = (struct segment_loan){
+                .segment = segment_ref(s), .fd = fd, .position = position, .len = len, .offset = offset};
+        (void)partition_log_ref(log_of_segment(s)); /* for segment_loan_prepare() */
+        if (!segment_is_fresh(s, position) && !loan_is_intact(ret)) {
+                segment_loan_done(ret);
+                return -EBADMSG;
+        }
         note_lent(s, position + (int64_t)len);
-        *ret = (struct segment_loan){.segment = segment_ref(s),
-                                     .fd = fd,
-                                     .position = position,
-                                     .len = len,
-                                     .checked_ms = clock_mono_ms()};
-        (void)partition_log_ref(log_of_segment(s)); /* for segment_loan_misses() */
+        ret->checked_ms = ret->intact_ms = clock_mono_ms();
         return 0;
 }
 
-bool segment_loan_misses(struct segment_loan *l, int64_t position, struct cache_miss *ret)
+int segment_loan_prepare(struct segment_loan *l, int64_t position, struct cache_miss *ret)
 {
         int64_t now_ms = clock_mono_ms();
+        bool is_trusted = l->intact_ms > 0 && now_ms - l->intact_ms < LOAN_INTACT_MS;
 
-        if (now_ms - l->checked_ms < LOAN_TRUST_MS && !segment_is_being_loaded(l->segment))
-                return false;
+        if (is_trusted && now_ms - l->checked_ms < LOAN_TRUST_MS && !segment_is_being_loaded(l->segment))
+                return 0;
+        /* A check needs whole batches, and @position may lie inside one. */
+        if (!is_trusted)
+                position = l->position;
         read_attempt_begin();
         if (segment_require_records(l->segment, position, l->position + (int64_t)l->len - position) == 0)
                 l->checked_ms = now_ms;
-        return read_attempt_end(ret);
+        if (read_attempt_end(ret)) {
+                l->intact_ms = 0;
+                return 1;
+        }
+        if (is_trusted)
+                return 0;
+        if (!loan_is_intact(l))
+                return -EBADMSG;
+        l->intact_ms = clock_mono_ms();
+        return 0;
 }
 
 void segment_loan_done(struct segment_loan *l)

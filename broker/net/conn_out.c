@@ -152,15 +152,21 @@ static void resume_sending(void *userdata)
         conn_post(c);
 }
 
-static bool must_await_disk(struct net_conn *c, const struct net_part *file)
+/* Returns what load_if_cold() does. */
+static int await_disk(struct net_conn *c, const struct net_part *file)
 {
+        int r;
+
         if (!file->load_if_cold)
-                return false;
-        if (atomic_exchange(&c->awaits_disk, true) || file->load_if_cold(file, resume_sending, conn_ref(c)))
-                return true;
+                return 0;
+        if (atomic_exchange(&c->awaits_disk, true))
+                return 1;
+        r = file->load_if_cold(file, resume_sending, conn_ref(c));
+        if (r > 0)
+                return r;
         atomic_store(&c->awaits_disk, false);
         (void)conn_unref(c); /* not the last: the pass has one */
-        return false;
+        return r;
 }
 
 /* One call's worth of what is to be sent. 0: nothing is, or nothing can be now. */
@@ -172,8 +178,11 @@ static ssize_t conn_write(struct net_conn *c)
         ssize_t n;
 
         n_iov = conn_gather(c, iov, FLUSH_IOVS, &file);
-        if (n_iov == 0 && (file.len == 0 || must_await_disk(c, &file)))
+        if (n_iov == 0 && file.len == 0)
                 return 0;
+        n = n_iov == 0 ? await_disk(c, &file) : 0;
+        if (n != 0)
+                return n > 0 ? 0 : CONN_FAIL(CLOSE_ERROR);
         if (n_iov > 0) /* what precedes a piece of a file goes with it */
                 n = stream_write(c->fd, c->tls, iov, n_iov, file.len > 0 ? MSG_MORE : 0);
         else

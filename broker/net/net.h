@@ -35,9 +35,9 @@ struct net_part {
         const void *data; /* NULL: in a file */
         int fd;
         int64_t position;
-        /* Optional, for a file. true: sending @rest would wait for the disk, and any thread will call
-         * @resume(@conn) once. */
-        bool (*load_if_cold)(const struct net_part *rest, void (*resume)(void *), void *conn);
+        /* Optional, for a file. 1: sending @rest would wait for the disk, and any thread will call
+         * @resume(@conn) once. 0: send it. -errno: it must not be sent, so the connection is closed. */
+        int (*load_if_cold)(const struct net_part *rest, void (*resume)(void *), void *conn);
         void *userdata;
 };
 struct net_parts {

@@ -49,6 +49,7 @@ struct fetch_lane { /* a connection with one session (KIP-227) */
         bool refused;        /* the leader has no sessions, or none left: each request names everything */
         bool by_name;        /* some topic has no id */
         bool must_begin;     /* what the leader's session holds is in doubt */
+        bool awaits_starts;  /* a request has reported a start offset below the log's */
         bool got_duplicates; /* since the latest request, a response had records from an earlier position */
         uint32_t number, generation; /* of the latest request; of the session */
         int n_in_flight;

@@ -25,6 +25,7 @@
 #define NO_SESSION_EPOCH      (-1)
 #define MAX_IN_FLIGHT         2
 #define PROBE_BYTES           4096
+#define START_WAIT_MS         20 /* of a fetch while a log start offset is being stored */
 #define IDLE_WAIT_MAX_MS      INT64_C(10000)
 
 struct fetch_left {
@@ -105,6 +106,11 @@ static void drop_unportable_session(struct fetch_lane *lane)
 
 /* --- a request --- */
 
+static bool awaits_start(const struct fetch_entry *e)
+{
+        return e->position.stored_start_offset < e->position.log_start_offset;
+}
+
 /* Take the position of each partition; those that follow somebody else by now leave. Returns how many stay.
  */
 static size_t take_positions(struct fetch_lane *lane)
@@ -121,6 +127,10 @@ static size_t take_positions(struct fetch_lane *lane)
                 if (!fetch_entry_sync(e)) {
                         fetch_entry_delay(e, lane->f->owner->m->options.replica_fetch_backoff_ms);
                         continue;
+                }
+                if (awaits_start(e)) {
+                        lane->awaits_starts = true;
+                        replica_starts_request(lane->f->owner->m);
                 }
                 if (uuid_is_zero(&e->position.topic_id) && !lane->by_name) {
                         lane->by_name = true;
@@ -146,7 +156,7 @@ static void fill_partition(const struct fetch_entry *e, struct fetch_request_par
         out->current_leader_epoch = e->epoch; /* always (F2, §2.5) */
         out->fetch_offset = e->position.offset;
         out->last_fetched_epoch = e->position.last_epoch;
-        out->log_start_offset = e->position.log_start_offset;
+        out->log_start_offset = e->position.stored_start_offset;
         out->partition_max_bytes = e->probing ? MIN(most, PROBE_BYTES) : most;
 }
 
@@ -230,9 +240,11 @@ static int64_t wait_of(const struct fetch_lane *lane)
 {
         int64_t base_ms = lane->f->owner->m->options.replica_fetch_wait_max_ms;
 
+        if (lane->awaits_starts && !atomic_load(&lane->f->owner->m->starts_failed))
+                base_ms = MIN(base_ms, (int64_t)START_WAIT_MS);
         if (lane->session_id == 0)
                 return lane->refused ? base_ms : 0;
-        return list_empty(&lane->ready) ? MAX(lane->idle_wait_ms, base_ms) : base_ms;
+        return list_empty(&lane->ready) && !lane->awaits_starts ? MAX(lane->idle_wait_ms, base_ms) : base_ms;
 }
 
 /* A leader answers at once when there are records, so while nothing happens each wait may be twice as long as
@@ -520,6 +532,26 @@ static void name_everything(struct fetch_lane *lane)
         list_splice_back(&lane->ready, &served);
 }
 
+/* DeleteRecords waits until each follower reports the new start offset, so a partition is named in every
+ * request until that is stored. Its replication continues meanwhile. */
+static void name_unstored_starts(struct fetch_lane *lane)
+{
+        lane->awaits_starts = false;
+        list_for_each (it, &lane->ready) {
+                struct fetch_entry *e = list_entry(it, struct fetch_entry, node);
+
+                e->has_position &= !awaits_start(e);
+        }
+        list_for_each_safe (it, next, &lane->members) {
+                struct fetch_entry *e = list_entry(it, struct fetch_entry, node);
+
+                if (!awaits_start(e))
+                        continue;
+                e->has_position = false;
+                fetch_entry_ready(e);
+        }
+}
+
 static bool is_of_the_session(int16_t error)
 {
         return error == KAFKA_FETCH_SESSION_ID_NOT_FOUND || error == KAFKA_INVALID_FETCH_SESSION_EPOCH ||
@@ -564,6 +596,9 @@ static void on_answer(const struct sent *sent, const struct fetch_response *resp
         /* One that gave way to the next request says nothing of how quiet it is. */
         if (resp->responses.n > 0 || lane->n_in_flight == 0)
                 note_quiet(lane, resp->responses.n == 0);
+        /* A partition that is named again would ignore the response to a request that is still in flight. */
+        if (lane->awaits_starts && lane->n_in_flight == 0)
+                name_unstored_starts(lane);
         if (lane->refused)
                 name_everything(lane);
 }

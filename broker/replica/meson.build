@@ -10,7 +10,7 @@ replica_lib = static_library('replica', files(
         'replica_cleaner.c', 'replica_control.c', 'replica_delete_records.c',
         'replica_dirs.c', 'replica_fetch.c', 'replica_flush.c', 'replica_hints.c', 'replica_isr.c',
         'replica_manager.c', 'replica_map.c', 'replica_metrics.c', 'replica_offsets.c', 'replica_produce.c',
-        'replica_producers.c', 'replica_txn.c', 'stale.c', 'throttle.c', 'throttle_core.c', 'transfer_core.c',
+        'replica_producers.c', 'replica_starts.c', 'replica_txn.c', 'stale.c', 'throttle.c', 'throttle_core.c', 'transfer_core.c',
         'failover_core.c', 'metadata_failover.c', 'verifier.c',
     ), include_directories: inc, dependencies: [base_dep, wire_dep, client_dep, log_dep, stop_dep])
 replica_dep = declare_dependency(link_with: replica_lib, include_directories: inc,

@@ -183,7 +183,6 @@ int partition_new(const struct partition_env *env, const char *topic, int32_t in
         list_init(&p->flush_node);
         list_init(&p->want_node);
         p->want_leader = p->want_epoch = -1;
-        atomic_init(&p->consumed_offset, -1);
         partition_update_damage(p);
         *ret = TAKE_PTR(p);
         return 0;

@@ -44,7 +44,6 @@ struct partition_env { /* the same for all partitions of a broker; outlives them
         atomic_bool out_of_service;      /* see replica_manager_set_out_of_service() */
         atomic_bool leadership_doubtful; /* see replica_manager_doubt_leadership() */
         atomic_bool cluster_stops;       /* see replica/last_records.h */
-        atomic_bool *consumed;           /* set with any partition's consumed_offset. NULL allowed */
         _Atomic int32_t *n_loading;      /* partitions with `loading` set */
         _Atomic int64_t *abandoned;      /* see last_records_abandoned(). NULL allowed */
         _Atomic int64_t *transfer_ms;    /* see replica_manager_transfer_ms() */
@@ -130,9 +129,8 @@ struct partition {
         atomic_bool damaged;                      /* its log, as last noticed; written under the lock */
         atomic_bool repaired;                     /* since the cleaner last began with it */
         atomic_bool unverified;                   /* since a crash; written by the verifier thread */
-        _Atomic int64_t consumed_offset; /* of the latest consumer fetch that is not yet verified; -1: none */
-        struct partition_repair repair;  /* verifier thread */
-        int64_t compact_at_ms;           /* cleaner thread: not before */
+        struct partition_repair repair;           /* verifier thread */
+        int64_t compact_at_ms;                    /* cleaner thread: not before */
 };
 
 /* What the caller has to do after the lock is released. */
@@ -320,6 +318,7 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
 /* --- follower (replication thread) --- */
 struct partition_position {
         int64_t offset, log_start_offset;
+        int64_t stored_start_offset; /* see log/log_start.h; the leader is told this one */
         int32_t last_epoch;
         struct uuid topic_id;
 };
@@ -382,8 +381,6 @@ int16_t partition_end_offset_for_epoch(struct partition *p, int32_t current_lead
 int64_t partition_high_watermark(struct partition *p);
 /* Returns the number of segments deleted. *ret_blocked: a timestamp in the future keeps the next one. */
 int partition_retain(struct partition *p, int64_t now_real_ms, bool *ret_blocked) must_check;
-/* Call before partition_retain(): see partition_log_verify_expired(). */
-void partition_verify_expired(struct partition *p, int64_t now_real_ms, const atomic_bool *stop);
 /* Reads batches at *offset into @out with every check, and moves *offset behind them. 1, 0 at the log's end,
  * or -errno; after -EBADMSG and -EIO the replica is damaged. */
 int partition_read_verified(struct partition *p, int64_t *offset, size_t max_bytes, struct buf *out)

@@ -105,19 +105,3 @@ int partition_read_verified(struct partition *p, int64_t *offset, size_t max_byt
 {
         return cache_load_for_scan(attempt_read, &(struct verified_read){p, offset, max_bytes, out});
 }
-
-void partition_verify_expired(struct partition *p, int64_t now_real_ms, const atomic_bool *stop)
-{
-        struct partition_log *log = NULL;
-        int64_t retention_ms = -1;
-
-        pthread_mutex_lock(&p->lock);
-        if (p->log && (p->role == REPLICA_LEADER || p->role == REPLICA_FOLLOWER))
-                retention_ms = partition_log_retention_ms(p->log);
-        if (retention_ms >= 0)
-                log = partition_log_ref(p->log);
-        pthread_mutex_unlock(&p->lock);
-        if (log)
-                partition_log_verify_expired(log, now_real_ms - retention_ms, stop);
-        partition_log_unref(log);
-}

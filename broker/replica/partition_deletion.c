@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/clock.h"
+#include "log/log_start.h"
 #include "wire/error.h"
 
 static int16_t advance_start(struct partition *p, int64_t offset)
@@ -50,7 +51,7 @@ bool partition_deleted_state(struct partition *p, uint32_t term, int64_t offset,
         if (*ret_error == KAFKA_NONE && p->term != term)
                 *ret_error = KAFKA_NOT_LEADER_OR_FOLLOWER;
         if (*ret_error == KAFKA_NONE) {
-                low = leader_low_watermark(&p->leader, partition_log_start_offset(p->log), now_ms);
+                low = leader_low_watermark(&p->leader, partition_log_stored_start(p->log), now_ms);
                 decided = low >= offset;
                 *ret_low_watermark = decided ? low : -1;
         }

@@ -301,20 +301,13 @@ static void on_read_error(struct partition *p, int r)
         pthread_mutex_unlock(&p->lock);
 }
 
-/* Checking every read would double its cost. Followers check what they append, and the verifier checks what
- * consumers were sent. */
+/* Whether to check the leader epochs too. A follower checks the CRCs of what it appends, and the log those of
+ * a consumer's read. */
 static bool must_check_read(struct partition *p, const struct partition_fetch *f)
 {
         if (f->replica_id >= 0 && leader_on_send(&p->leader, f->replica_id, f->offset))
                 return true;
         return f->replica_id == DEBUGGING_CONSUMER_ID || atomic_load(&p->damaged);
-}
-
-static void note_consumed(struct partition *p, int64_t offset)
-{
-        atomic_store_explicit(&p->consumed_offset, offset, memory_order_relaxed);
-        if (p->env->consumed && !atomic_load_explicit(p->env->consumed, memory_order_relaxed))
-                atomic_store(p->env->consumed, true);
 }
 
 static int16_t read_error(const struct partition_fetch *f, int r)
@@ -422,6 +415,8 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
         if (f->replica_id == -1)
                 r = consumer_read(p->log, &offset, bound, max_bytes, min_one, out, ret_n, ret_loan,
                                   f->read_committed ? aborted : NULL);
+        else if (f->replica_id >= 0 && !f->read_committed)
+                r = partition_log_read(p->log, offset, bound, max_bytes, min_one, out, ret_n);
         else
                 r = partition_log_read_or_lend(p->log, offset, bound, max_bytes, min_one, out, ret_n,
                                                ret_loan, f->read_committed ? aborted : NULL);
@@ -435,8 +430,6 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
                 pthread_mutex_lock(&p->lock);
                 r = partition_check_read(p, leader_epoch, offset, out, ret_n);
                 pthread_mutex_unlock(&p->lock);
-        } else if (r == 0 && f->replica_id < 0) {
-                note_consumed(p, f->offset);
         }
         if (r == 0 && ret->source.present)
                 drop_if_purged(p, &ret->source, out, ret_n);
@@ -557,6 +550,8 @@ static int16_t list_search(struct partition *p, int64_t timestamp, int64_t bound
                 (void)found_from(partition_log_find_timestamp, p->log, timestamp, bound, ret, &r);
         pthread_rwlock_unlock(&p->reading);
         pthread_mutex_lock(&p->lock);
+        if (r < 0)
+                partition_update_damage(p);
         if (p->role != REPLICA_LEADER || p->term != term)
                 return KAFKA_NOT_LEADER_OR_FOLLOWER; /* what was found may be gone */
         return r < 0 ? KAFKA_STORAGE_ERROR : KAFKA_NONE;

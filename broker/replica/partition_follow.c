@@ -7,6 +7,7 @@
 
 #include "base/slog.h"
 #include "log/log_cut.h"
+#include "log/log_start.h"
 #include "log/write_behind.h"
 #include "wire/error.h"
 #include "wire/record_batch.h"
@@ -39,6 +40,7 @@ bool partition_follow_position(struct partition *p, int32_t leader_epoch, struct
         if (ok) {
                 ret->offset = partition_log_end_offset(p->log);
                 ret->log_start_offset = partition_log_start_offset(p->log);
+                ret->stored_start_offset = partition_log_stored_start(p->log);
                 ret->topic_id = p->topic_id;
                 ret->last_epoch = partition_log_epoch_for_offset(p->log, ret->offset);
         }

@@ -1,4 +1,5 @@
-/* DeleteRecords: the leader's log begins later at once; answered when the live followers' do, too. */
+/* DeleteRecords: the leader's log begins later at once; answered when it and the live followers have stored
+ * that. */
 #include "replica/replica_internal.h"
 
 #include <errno.h>
@@ -190,5 +191,6 @@ void replica_manager_delete_records(struct replica_manager *m, const struct dele
                 delayed_op_unref(&op->base);
                 return;
         }
+        replica_starts_request(m);
         purgatory_try_or_wait(m->deletions, &op->base, op->waits, op->n_waits, req->timeout_ms);
 }

@@ -44,12 +44,12 @@ struct replica_manager {
         struct repairer *repairer;
         struct replica_damage_options damage;
         _Atomic int32_t n_damaged;
-        atomic_bool consumed;                /* some partition has a consumed_offset */
         struct compaction_pace cleaner_pace; /* the cleaner thread's */
         bool threads_started, shut_down;     /* the owner's thread */
         struct loop_task offline_task;       /* [replication thread] */
         struct loop_task disks_task;         /* [housekeeping thread] */
-        atomic_bool offline_posted, disks_posted;
+        struct loop_task starts_task;        /* likewise */
+        atomic_bool offline_posted, disks_posted, starts_posted, starts_failed;
         bool all_dirs_failed; /* likewise; told */
         struct loop_timer *isr_tick, *isr_retry, *hw_checkpoint, *retention, *recovery_points, *compaction,
                 *flush_timer, *count, *producer_trim;
@@ -99,6 +99,11 @@ struct replica_manager {
         bool isr_task_posted;
         struct loop_task isr_task;
 };
+
+/* --- replica_starts.c --- */
+/* Has every log start offset that has moved stored soon. Any thread. */
+void replica_starts_request(struct replica_manager *m);
+void replica_starts_on_task(void *userdata);
 
 /* --- replica_map.c --- */
 struct replica_key { /* of a partition in a map: name or id of its topic, and its index */

@@ -11,7 +11,7 @@
 #include "replica/verifier.h"
 
 METRIC_GAUGE(retention_blocked, "stepdown_retention_blocked_replicas",
-             "Local replicas whose retention waits for a timestamp in the future");
+             "Local replicas whose retention waits for a segment that was written while the clock was ahead");
 
 void replica_options_default(struct replica_options *ret)
 {
@@ -237,8 +237,12 @@ static bool lease_valid(void *userdata)
 
 static int on_hw_checkpoint(struct loop *l, void *userdata)
 {
+        struct replica_manager *m = userdata;
+
         (void)l;
-        look_at_dirs(userdata, false);
+        look_at_dirs(m, false);
+        if (atomic_load(&m->starts_failed) && !atomic_exchange(&m->starts_posted, true))
+                replica_starts_on_task(m);
         return 0;
 }
 
@@ -255,7 +259,6 @@ static int on_retention(struct loop *l, void *userdata)
                 bool blocked;
                 int r;
 
-                partition_verify_expired(s.items[i], now_ms, &m->closed);
                 if (atomic_load(&m->closed))
                         break;
                 r = partition_retain(s.items[i], now_ms, &blocked);
@@ -428,13 +431,13 @@ int replica_manager_new(const struct replica_options *o, const struct replica_op
                                         .went_offline = went_offline,
                                         .internal_changed = ops->internal_changed ? internal_changed : NULL,
                                         .damage_changed = damage_changed,
-                                        .consumed = &m->consumed,
                                         .n_loading = &m->n_loading,
                                         .transfer_ms = &m->transfer_ms,
                                         .abandoned = &m->abandoned,
                                         .userdata = m};
         m->offline_task = (struct loop_task){.fn = on_offline, .userdata = m};
         m->disks_task = (struct loop_task){.fn = on_disks, .userdata = m};
+        m->starts_task = (struct loop_task){.fn = replica_starts_on_task, .userdata = m};
         m->cleaner_pace.bytes_per_s = o->log_cleaner_io_max_bytes_per_s;
         m->controller_epoch = -1;
         atomic_init(&m->broker_epoch, -1);

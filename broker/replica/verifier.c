@@ -1,6 +1,4 @@
-/* See verifier.h. Two kinds of read share the rate: a pass over all logs, and spot checks of what consumers
- * fetched last. Consumers get their records unchecked, straight from the file, and one that rejects a batch
- * stops there, so its last fetch is the likeliest place for damage.
+/* See verifier.h. A pass reads all logs.
  *
  * After a crash every replica is *unverified*, which the controller considers in planned moves. Extra passes
  * over those replicas run until none is left or the first regular pass is due. */
@@ -14,13 +12,11 @@
 #include "replica/partition_internal.h"
 #include "replica/replica_internal.h"
 
-#define CHUNK_BYTES      ((size_t)256 * 1024)
-#define SPOT_BYTES       (INT64_C(1) << 20)   /* the default of max.partition.fetch.bytes */
-#define SEEK_BYTES       (INT64_C(16) * 1024) /* the least that one read counts for */
-#define SPOT_INTERVAL_MS INT64_C(5000)
-#define FIRST_PASS_MS    INT64_C(60000) /* after the start, when the followers have the disk busy */
-#define EXTRA_PASS_MS    INT64_C(200)
-#define REPORT_MS        INT64_C(10000) /* each report costs a LeaderAndIsr for all replicas */
+#define CHUNK_BYTES   ((size_t)256 * 1024)
+#define SEEK_BYTES    (INT64_C(16) * 1024) /* the least that one read counts for */
+#define FIRST_PASS_MS INT64_C(60000)       /* after the start, when the followers have the disk busy */
+#define EXTRA_PASS_MS INT64_C(200)
+#define REPORT_MS     INT64_C(10000) /* each report costs a LeaderAndIsr for all replicas */
 
 METRIC_COUNTER(verified_bytes, "stepdown_log_verified_bytes_total",
                "Bytes that background verification has read");
@@ -28,7 +24,7 @@ METRIC_COUNTER(passes, "stepdown_log_verify_passes_total", "Completed verificati
 
 struct verifier {
         struct replica_manager *m;
-        struct loop_timer *pass_timer, *spot_timer;
+        struct loop_timer *pass_timer;
         int64_t paid_until_us; /* the rate allows the next read then */
         struct buf data;
         struct replica_snapshot pass; /* empty between passes */
@@ -40,7 +36,6 @@ struct verifier {
         bool has_passed;     /* a regular pass has ended */
         size_t n_postponed;  /* unverified replicas that this pass has skipped */
         size_t n_unreported; /* replicas verified since reported_ms */
-        size_t next_spot;
 };
 
 static void pay(struct verifier *v, size_t bytes)
@@ -195,36 +190,6 @@ static int on_pass(struct loop *l, void *userdata)
         return 0;
 }
 
-/* --- spot checks --- */
-
-static void check_spot(struct verifier *v, struct partition *p)
-{
-        int64_t offset = atomic_exchange_explicit(&p->consumed_offset, -1, memory_order_relaxed);
-
-        for (int64_t bytes = 0; offset >= 0 && bytes < SPOT_BYTES && verify_chunk(v, p, &offset);)
-                bytes += (int64_t)v->data.len;
-}
-
-/* They get half of the rate at most; partitions that are left over come first the next time. */
-static int on_spot(struct loop *l, void *userdata)
-{
-        struct verifier *v = userdata;
-        struct replica_snapshot s;
-
-        (void)l;
-        if (!atomic_exchange(&v->m->consumed, false) || replica_snapshot(v->m, &s) < 0)
-                return 0;
-        for (size_t i = 0; i < s.n; i++) {
-                if (debt_ms(v) > SPOT_INTERVAL_MS / 2) {
-                        atomic_store(&v->m->consumed, true);
-                        break;
-                }
-                check_spot(v, s.items[v->next_spot++ % s.n]);
-        }
-        replica_snapshot_free(&s);
-        return 0;
-}
-
 /* --- life --- */
 
 int verifier_new(struct replica_manager *m, struct loop *loop, struct verifier **ret)
@@ -237,8 +202,6 @@ int verifier_new(struct replica_manager *m, struct loop *loop, struct verifier *
         v->m = m;
         buf_init(&v->data, 0);
         r = loop_add_timer(loop, on_pass, v, &v->pass_timer);
-        if (r == 0)
-                r = loop_add_timer(loop, on_spot, v, &v->spot_timer);
         if (r < 0) {
                 verifier_free(v);
                 return r;
@@ -264,7 +227,6 @@ void verifier_start(struct verifier *v)
                 delay_ms = 0;
         }
         loop_timer_arm(v->pass_timer, delay_ms, 0);
-        loop_timer_arm(v->spot_timer, SPOT_INTERVAL_MS, SPOT_INTERVAL_MS);
 }
 
 struct verifier *verifier_free(struct verifier *v)
@@ -272,7 +234,6 @@ struct verifier *verifier_free(struct verifier *v)
         if (!v)
                 return NULL;
         (void)loop_timer_remove(v->pass_timer);
-        (void)loop_timer_remove(v->spot_timer);
         replica_snapshot_free(&v->pass);
         buf_done(&v->data);
         free(v);

@@ -304,7 +304,8 @@ static int start_helpers(struct server *s)
         if (r == 0)
                 r = dir_report_new(s->zk, s->control_loop, s->config->broker_id, &s->dir_report);
         if (r == 0)
-                r = clock_checker_new(s->zk, s->control_loop, &s->clock_checker);
+                r = clock_checker_new(s->zk, s->control_loop, s->config->broker_id, s->metadata,
+                                      &s->clock_checker);
         if (r == 0)
                 r = controller_link_new(s->control_loop, s->controller, &s->link);
         if (r == 0)

@@ -78,7 +78,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of {{ $labels.instance }} differs from ZooKeeper's by {{ $value }} s"
+          summary: "The clock of {{ $labels.instance }} differs from ZooKeeper's or the other hosts' by {{ $value }} s"
           description: Data expires by the earlier clock, so retention may be delayed.
           runbook: docs/operating/broker-runbooks.md#a-clock-is-wrong
 
@@ -87,7 +87,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Future timestamps block the retention of {{ $value }} replicas on {{ $labels.instance }}"
+          summary: "Segments from the future block the retention of {{ $value }} replicas on {{ $labels.instance }}"
           description: These logs grow without limit. The log event retention-blocked names them.
           runbook: docs/operating/broker-runbooks.md#retention-is-blocked-by-a-timestamp
 

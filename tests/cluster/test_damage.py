@@ -139,13 +139,13 @@ class FoundAtStartOrByReads(DamageCase):
         for name in FLIPS:
             self.wait_repaired(f"flip-{name}", before[name])
 
-    def test_a_consumer_that_stops_at_a_corrupt_batch_gets_it_repaired(self):
+    def test_a_consumer_that_reaches_a_corrupt_batch_gets_it_repaired(self):
         self.fill("stuck")
         leader = self.cluster[1]
         before, victim = self.stored(leader, "stuck"), segments(leader, "stuck")[1]
         flip(victim, FLIPS["value"])
-        with Link(leader, 60) as link:
-            link.fetch("stuck", int(victim.stem))
+        with Link(leader, 60) as link:  # the leader trusts what it has written in the last half second
+            c.wait_for("the fetch fails", lambda: link.fetch("stuck", int(victim.stem))["error"] == STORAGE_ERROR)
         c.wait_for("the leader notices", lambda: self.events(leader, "log-damaged", dir=str(victim.parent)), 40)
         self.wait_repaired("stuck", before)
 

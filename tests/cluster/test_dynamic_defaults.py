@@ -46,6 +46,10 @@ class DynamicDefaults(ClusterCase):
         finally:
             producer.close()
 
+    def produce_old(self, topic):
+        self.produce(topic, timestamp_ms=1)
+        self.cluster[1].age_log(topic, 86400)
+
     def restart(self, broker):
         broker.stop()
         broker.start()
@@ -54,7 +58,7 @@ class DynamicDefaults(ClusterCase):
     def await_retention(self, witness):
         """Two passes on broker 1, so that a whole one has covered every topic."""
         for _ in range(2):
-            self.produce(witness, timestamp_ms=1)
+            self.produce_old(witness)
             c.wait_for("old records are deleted", lambda: self.count_records(witness) == 0)
 
     def test_unlimited_retention_as_a_cluster_default_keeps_old_records(self):
@@ -63,7 +67,7 @@ class DynamicDefaults(ClusterCase):
         for topic in ("kept", "witness"):
             self.place(topic, [[1]], 1)
         self.alter("--topic", "witness", retention_ms=1000)
-        self.produce("kept", timestamp_ms=1)
+        self.produce_old("kept")
         self.await_retention("witness")
         self.restart(self.cluster[1])
         self.await_retention("witness")
@@ -79,7 +83,7 @@ class DynamicDefaults(ClusterCase):
             with ZooKeeperClient(self.cluster.zookeeper) as z:
                 z.set(DEFAULTS, content)
             self.restart(self.cluster[1])
-            self.produce("guarded", timestamp_ms=1)
+            self.produce_old("guarded")
             self.restart(self.cluster[1])
         self.assertEqual(self.count_records("guarded"), 2 * RECORDS)
         self.assertIn("log.retention.ms: 'forever'", self.cluster[1].log)

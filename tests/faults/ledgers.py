@@ -55,6 +55,8 @@ class Ledger(Workload):
         require(error == 0, f"{self.topic} rejected a record with error {error}")
         self.plain.sequences[self.topic], self.end_offset = sequence + 1, offset + 1
         self.acknowledge([(key, value)])
+        for broker in self.cluster.brokers if age_ms else ():
+            broker.age_log(self.topic, age_ms / 1000)
 
     def acknowledge(self, records):
         self.expected += records

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "zk/znode.h"
+#include "zk/znode_clock.h"
 #include "zk/znode_drains.h"
 #include "zk/znode_health.h"
 #include "zk/znode_roster.h"
@@ -168,9 +169,21 @@ static void check_roster(const char *s, size_t len)
         roster_done(&z.roster);
 }
 
+static void check_clock(const char *s, size_t len)
+{
+        struct znode_clock c, again;
+        char text[ZNODE_CLOCK_SIZE];
+
+        if (znode_clock_decode(s, len, &c) < 0)
+                return;
+        znode_clock_encode(&c, text);
+        FUZZ_CHECK(znode_clock_decode(text, strlen(text), &again) == 0);
+        FUZZ_CHECK(again.time_ms == c.time_ms && strcmp(again.host, c.host) == 0);
+}
+
 static void (*const checks[])(const char *s, size_t len) = {
-        check_broker, check_topic,  check_state, check_partitions, check_config,
-        check_small,  check_drains, check_slot,  check_health,     check_roster,
+        check_broker, check_topic, check_state,  check_partitions, check_config, check_small,
+        check_drains, check_slot,  check_health, check_roster,     check_clock,
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -105,6 +105,7 @@ class KafkaConfig(ClusterCase):
         self.cluster.wait_in_sync()
         self.assertEqual([b["rack"] for b in self.cluster.get("/v1/cluster")["brokers"]], ["a", "b"])
         self.produce_old("kept")
+        ours.age_log("kept", 30 * 86400)
         for _ in range(2):
             self.produce_old("witness")
             c.wait_for("retention has run", lambda: self.count_records("witness") == 0)

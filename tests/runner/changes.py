@@ -47,10 +47,11 @@ COVERAGE = {
     "broker/log/codec_stream* tests/support/batch_forms.py":
         unit("log/* fuzz/log_decompress") + jobs("kafka-all", "differential"),
     "broker/log/*":
-        unit("log/* replica/* fuzz/log_*") + cluster("basics cold_reads damage disks logs page_cache recovery"),
+        unit("log/* replica/* fuzz/log_*")
+        + cluster("basics cold_reads damage disks logs page_cache recovery stored_records"),
     "broker/replica/*damage* broker/replica/*fresh_copy* broker/replica/repair* "
     "broker/replica/verifier* broker/server/clock_check*":
-        ["sim", *cluster("damage verifier")],
+        ["sim", *cluster("damage stored_records verifier")],
     "broker/health/*": unit("*health*") + cluster("disks health") + jobs("faults", "broken_links"),
     "broker/*/roll_call* broker/*/drain_evidence* broker/replica/sighting* broker/replica/follower_report*":
         cluster("spares frozen_peer"),

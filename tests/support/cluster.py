@@ -145,6 +145,13 @@ class Broker:
                 total += f.stat().st_size
         return total
 
+    def age_log(self, topic, seconds):
+        """As if this broker had stored the topic's records so long ago."""
+        then = time.time() - seconds
+        for path in (self.dir / "data").glob(f"{topic}-[0-9]*/*.log"):
+            with contextlib.suppress(FileNotFoundError):  # retention may be faster
+                os.utime(path, (then, then))
+
     def configure(self, extra):
         self.dir.mkdir(parents=True, exist_ok=True)
         (self.dir / "ports.json").write_text(json.dumps({"kafka": free_port(), "admin": free_port()}))

@@ -1,5 +1,6 @@
 foreach name : [
     'blocking',
+    'clock_check_core',
     'config',
     'controller_link',
     'descriptors_core',

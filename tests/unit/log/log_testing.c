@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <fcntl.h>
 #include <unistd.h>
 
 #include "base/fs.h"
@@ -300,4 +301,22 @@ void delete_log(struct partition_log *l)
         assert_int_equal(log_rename_deleted(l, doomed), 0);
         assert_int_equal(log_dir_remove(doomed), 0);
         partition_log_unref(l);
+}
+
+void date_segments(struct partition_log *l, int64_t stored_ms)
+{
+        for (size_t i = 0; i < l->segments.n; i++) {
+                struct segment *s = l->segments.items[i];
+                int64_t ms = stored_ms < 0 ? s->max_timestamp : stored_ms;
+                struct timespec time;
+                char path[4096];
+
+                if (s->size == 0)
+                        continue;
+                if (stored_ms < 0 && s != log_active(l))
+                        assert_int_equal(segment_read_max_timestamp(s, &ms), 0);
+                time = (struct timespec){.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
+                assert_int_equal(segment_own_path(s, SEGMENT_SUFFIX_LOG, path), 0);
+                assert_int_equal(utimensat(AT_FDCWD, path, (const struct timespec[2]){time, time}, 0), 0);
+        }
 }

@@ -46,6 +46,9 @@ struct log_config small_config(void); /* defaults with an index entry every 200 
 int append_made(struct partition_log *l, const struct made *m, int32_t epoch, struct log_append_info *ret);
 /* Append @n batches of @m as the leader of @epoch; timestamps go up by 10 a batch. */
 void append_many(struct partition_log *l, int n, struct made m, int32_t epoch);
+/* Sets the time at which each segment was stored: to @stored_ms, or if that is -1 to its largest timestamp.
+ */
+void date_segments(struct partition_log *l, int64_t stored_ms);
 /* Follow: append what @m makes at m.base_offset. */
 int follow_made(struct partition_log *l, const struct made *m);
 

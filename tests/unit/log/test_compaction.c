@@ -415,15 +415,16 @@ static void a_tombstone_for_which_there_was_no_room_keeps_its_time(void **state)
 static void young_records_are_left_alone(void **state)
 {
         struct log_config c = compacted();
-        struct partition_log *l;
         int values[KEYS];
         int64_t at[KEYS];
 
         c.min_compaction_lag_ms = 20000;
-        l = open_log(tmpdir_path(state, "t-0"), &c, 0, false);
+        struct partition_log *l = open_log(tmpdir_path(state, "t-0"), &c, 0, false);
         for (int i = 0; i < 60; i++) /* record i is of second i */
                 assert_int_equal(put(l, &(struct keyed){1, i}, 1, RECORD_NONE), 0);
         assert_int_equal(partition_log_flush(l), 0);
+        assert_int_equal(compact(l, 60000, MAP), 0); /* they have only just been stored */
+        date_segments(l, -1);
         assert_true(compact(l, 60000, MAP) > 20);
         assert_in_range(view(l, values, at), 20, 35);
         partition_log_free(l);
@@ -432,10 +433,9 @@ static void young_records_are_left_alone(void **state)
 static void a_ratio_or_an_old_record_decides_when(void **state)
 {
         struct log_config c = compacted();
-        struct partition_log *l;
 
         c.min_cleanable_ratio = 0.9;
-        l = open_log(tmpdir_path(state, "t-0"), &c, 0, false);
+        struct partition_log *l = open_log(tmpdir_path(state, "t-0"), &c, 0, false);
         for (int i = 0; i < 60; i++)
                 assert_int_equal(put(l, &(struct keyed){i % KEYS, i}, 1, RECORD_NONE), 0);
         assert_int_equal(partition_log_flush(l), 0);
@@ -814,6 +814,7 @@ static void a_log_is_compacted_and_retained(void **state)
         assert_true(compact(l, NOW, MAP) > 100);
         (void)view(l, values, offsets);
         assert_int_equal(offsets[0], 0); /* it is the newest of its key */
+        date_segments(l, -1);
         assert_true(partition_log_retain(l, 199000, end) > 0);
         assert_true(partition_log_start_offset(l) > 0);
         (void)view(l, values, offsets);

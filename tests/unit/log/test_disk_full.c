@@ -185,6 +185,7 @@ static void retention_makes_room_on_a_full_disk(void **state)
         assert_true(fill(l, 20000) > 10);
         fill_up(tmpdir_path(state, "ballast"));
         end = partition_log_end_offset(l);
+        date_segments(l, 0);
         assert_int_equal(partition_log_retain(l, 10000, end), 1);
         assert_true(partition_log_reap(l) > 0);
         append_many(l, 10, (struct made){.value_bytes = 20000}, 1);
@@ -208,6 +209,7 @@ static void a_log_that_was_emptied_on_a_full_disk_closes_clean(void **state)
                 append_many(l, 1, (struct made){0}, 1);
                 if (end == 2)
                         fill_up(tmpdir_path(state, "ballast"));
+                date_segments(l, 0);
                 assert_int_equal(partition_log_retain(l, 1000000, end), 1);
                 assert_int_equal(partition_log_start_offset(l), end);
                 (void)partition_log_reap(l);
@@ -271,6 +273,7 @@ static void a_killed_broker_starts_on_a_full_disk(void **state)
         }
         c.retention_ms = 1000;
         partition_log_set_config(l, &c);
+        date_segments(l, 0);
         assert_true(partition_log_retain(l, 1000000, end) > 0);
         assert_true(partition_log_reap(l) > 0);
         append_many(l, 3, (struct made){.value_bytes = 9000}, epoch);

@@ -641,6 +641,7 @@ static void a_damaged_log_is_not_compacted_and_ages_with_its_next_segment(void *
         p.config.retention_ms = 1000;
         start(&p, STOPPED);
         assert_int_equal(log_compaction_begin(p.log, INT64_MAX, 0, 1 << 20, &compaction), 0);
+        date_segments(p.log, -1);
         assert_int_equal(partition_log_retain(p.log, 1000, INT64_MAX), 0);
         assert_int_equal(partition_log_retain(p.log, 1001 + p.bases[2] / 2, INT64_MAX), 2);
         assert_false(partition_log_is_damaged(p.log));
@@ -728,12 +729,12 @@ static void retention_does_not_believe_a_flipped_timestamp(void **state)
                 append_many(p.log, 1, (struct made){.timestamp_ms = now_ms}, 4);
                 assert_int_equal(sealed ? log_roll(p.log) : 0, 0);
                 p.config.retention_ms = 1000;
+                date_segments(p.log, -1);
                 stop(&p, STOPPED);
                 flip(file_of(&p, 0, ".log"), INT64_C(8) * 37); /* bit 40 of the largest timestamp */
                 start(&p, STOPPED);
                 assert_int_equal(partition_log_retain(p.log, now_ms, INT64_MAX), p.n);
                 assert_int_equal(partition_log_start_offset(p.log), p.bases[0]);
-                assert_true(partition_log_is_damaged(p.log));
                 pair_close(&p);
         }
 }

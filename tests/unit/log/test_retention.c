@@ -19,6 +19,7 @@ static struct partition_log *log_of(void **state, int64_t retention_ms, int64_t 
         l = open_log(tmpdir_path(state, "t-0"), &c, 0, false);
         append_many(l, 40, (struct made){.value_bytes = 100, .timestamp_ms = 1000}, 1); /* 1000 … 1390 */
         append_many(l, 10, (struct made){.value_bytes = 100, .timestamp_ms = 2000}, 2); /* 2000 … 2090 */
+        date_segments(l, -1);
         return l;
 }
 
@@ -54,6 +55,7 @@ static void a_time_index_that_lost_its_end_costs_no_record(void **state)
         c.retention_ms = 1000;
         l = open_log(tmpdir_path(state, "t-0"), &c, 0, false);
         append_many(l, 40, (struct made){.value_bytes = 50, .timestamp_ms = 10000}, 1);
+        date_segments(l, 0);
         partition_log_free(l);
         (void)snprintf(path, sizeof(path), "%s/%020d.timeindex", tmpdir_path(state, "t-0"), 0);
         for (int64_t size = file_size(path) - 12; size >= 0; size -= 12) {
@@ -83,6 +85,7 @@ static void an_index_that_is_damaged_before_its_flush_does_not_fail_the_log(void
                 (void)snprintf(name, sizeof(name), "t-%zu", i);
                 l = open_log(tmpdir_path(state, name), &c, 0, false);
                 append_many(l, 40, (struct made){.value_bytes = 50, .timestamp_ms = 10000}, 1);
+                date_segments(l, 0);
                 if (was_searched)
                         assert_int_equal(segment_floor_timestamp(l->segments.items[0], 10100, &position), 0);
                 assert_int_equal(segment_own_path(l->segments.items[0], suffix, path), 0);
@@ -120,24 +123,93 @@ static void a_damaged_segment_does_not_fail_the_log(void **state)
         partition_log_free(l);
 }
 
-static void a_future_timestamp_is_kept_and_reported(void **state)
+#define DAY_MS INT64_C(86400000)
+
+/* A log with a retention of seven days. The times are days from now. */
+static struct partition_log *log_dated(void **state, int64_t first_days, int64_t rest_days,
+                                       int64_t stored_days)
 {
+        const int64_t now_ms = clock_real_ms();
         struct log_config c = small_config();
-        int64_t now_ms = clock_real_ms() + 1000;
         struct partition_log *l;
 
         c.segment_bytes = 1000;
-        c.retention_ms = 500;
+        c.retention_ms = 7 * DAY_MS;
         l = open_log(tmpdir_path(state, "t-0"), &c, 0, false);
-        append_many(l, 1, (struct made){.timestamp_ms = now_ms * 1000}, 1);
-        append_many(l, 40, (struct made){.value_bytes = 100}, 1);
-        assert_int_equal(partition_log_retain(l, now_ms - 2000, 41), 0);
-        assert_false(partition_log_retention_is_blocked(l)); /* its file is too young in any case */
-        assert_int_equal(partition_log_retain(l, clock_real_ms() + 1000, 41), 0);
-        assert_true(partition_log_retention_is_blocked(l));
-        assert_int_equal(partition_log_advance_start(l, 20, 41), 0);
-        assert_true(partition_log_retain(l, now_ms, 41) > 0);
+        append_many(l, 1, (struct made){.timestamp_ms = now_ms + first_days * DAY_MS}, 1);
+        append_many(l, 39, (struct made){.value_bytes = 100, .timestamp_ms = now_ms + rest_days * DAY_MS}, 1);
+        date_segments(l, now_ms + stored_days * DAY_MS);
+        return l;
+}
+
+static int64_t start_after(struct partition_log *l, int64_t days)
+{
+        assert_true(partition_log_retain(l, clock_real_ms() + days * DAY_MS, 40) >= 0);
+        return partition_log_start_offset(l);
+}
+
+static void old_timestamps_count_from_when_they_were_stored(void **state)
+{
+        struct partition_log *l = log_dated(state, -100, -100, 0);
+
+        assert_int_equal(start_after(l, 6), 0);
+        assert_int_equal(start_after(l, 8), 40);
+        partition_log_free(l);
+}
+
+static void a_future_timestamp_does_not_block_retention(void **state)
+{
+        struct partition_log *l = log_dated(state, 10000, 0, 0);
+
+        assert_int_equal(start_after(l, 6), 0);
+        assert_int_equal(start_after(l, 8), 40);
         assert_false(partition_log_retention_is_blocked(l));
+        partition_log_free(l);
+}
+
+static void a_file_from_a_clock_that_was_behind_stays_as_long_as_its_timestamps(void **state)
+{
+        struct partition_log *l = log_dated(state, 0, 0, -100);
+
+        assert_int_equal(start_after(l, 6), 0);
+        assert_int_equal(start_after(l, 8), 40);
+        partition_log_free(l);
+}
+
+static void a_file_from_a_clock_that_was_ahead_goes_by_its_timestamps(void **state)
+{
+        struct partition_log *l = log_dated(state, 0, 0, 100);
+
+        assert_int_equal(start_after(l, 6), 0);
+        assert_int_equal(start_after(l, 8), 40);
+        partition_log_free(l);
+}
+
+static void a_segment_without_a_credible_time_is_kept_and_reported(void **state)
+{
+        struct partition_log *l = log_dated(state, 100, 100, 100);
+
+        assert_int_equal(start_after(l, 8), 0);
+        assert_true(partition_log_retention_is_blocked(l));
+        date_segments(l, clock_real_ms());
+        assert_int_equal(start_after(l, 6), 0);
+        assert_false(partition_log_retention_is_blocked(l));
+        assert_int_equal(start_after(l, 8), 40);
+        partition_log_free(l);
+}
+
+static void a_future_timestamp_does_not_keep_a_segment_open(void **state)
+{
+        struct partition_log *l = open_log(tmpdir_path(state, "t-0"), NULL, 0, false);
+
+        assert_int_equal(follow_made(l, &(struct made){.timestamp_ms = clock_real_ms() * 1000}), 0);
+        assert_int_equal(follow_made(l, &(struct made){.base_offset = 1, .timestamp_ms = clock_real_ms()}),
+                         0);
+        assert_int_equal(l->segments.n, 1);
+        log_active(l)->created_ms -= 8 * DAY_MS;
+        assert_int_equal(follow_made(l, &(struct made){.base_offset = 2, .timestamp_ms = clock_real_ms()}),
+                         0);
+        assert_int_equal(l->segments.n, 2);
         partition_log_free(l);
 }
 
@@ -234,7 +306,12 @@ int main(void)
                 T(a_time_index_that_lost_its_end_costs_no_record),
                 T(an_index_that_is_damaged_before_its_flush_does_not_fail_the_log),
                 T(a_damaged_segment_does_not_fail_the_log),
-                T(a_future_timestamp_is_kept_and_reported),
+                T(old_timestamps_count_from_when_they_were_stored),
+                T(a_future_timestamp_does_not_block_retention),
+                T(a_file_from_a_clock_that_was_behind_stays_as_long_as_its_timestamps),
+                T(a_file_from_a_clock_that_was_ahead_goes_by_its_timestamps),
+                T(a_segment_without_a_credible_time_is_kept_and_reported),
+                T(a_future_timestamp_does_not_keep_a_segment_open),
                 T(nothing_above_the_high_watermark_goes),
                 T(the_active_segment_goes_by_time_once_an_empty_one_stands_behind_it),
                 T(the_oldest_segments_go_when_the_log_is_too_large),

@@ -295,6 +295,7 @@ static void a_segment_that_goes_on_after_a_truncation_is_as_young_as_its_last_re
                 assert_int_equal(partition_log_find_timestamp(l, 8000, 5, &offset, &timestamp), 0);
                 assert_int_equal(offset, 2);
                 partition_log_set_config(l, &c);
+                date_segments(l, 0);
                 assert_int_equal(partition_log_retain(l, 9500, 5), 0);
                 partition_log_free(l);
                 empty(tmpdir_path(state, "t-0"));

@@ -86,7 +86,7 @@ static void it_is_answered_when_the_followers_have_deleted_too(void **state)
         follow_from(n, 3, 4, 2);
         assert_false(outcome_arrived(&o));
         follow_from(n, 3, 4, 3);
-        assert_true(outcome_arrived(&o));
+        outcome_await(&o); /* the leader may still be storing its own start offset */
         assert_int_equal(deleted(&o)->error_code, KAFKA_NONE);
         assert_int_equal(deleted(&o)->low_watermark, 3);
         outcome_done(&o);
