@@ -11,7 +11,7 @@ struct options {
         struct cluster_options where;
         const char *topic;
         int32_t partition;
-        bool all;
+        bool all, execute;
 };
 
 #define AT(m) offsetof(struct options, m)
@@ -19,7 +19,9 @@ struct options {
 static const struct cli_option options[] = {
         {"topic", CLI_STRING, AT(topic), "TOPIC", "the offline partitions of one topic", 0, 0},
         {"partition", CLI_INT32, AT(partition), "P", "with --topic: only this partition", 0, INT32_MAX},
-        {"all", CLI_FLAG, AT(all), NULL, "all offline partitions", 0, 0},
+        {"all", CLI_FLAG, AT(all), NULL, "list all offline partitions, and whose records each would lose", 0,
+         0},
+        {"execute", CLI_FLAG, AT(execute), NULL, "with --all: elect their leaders", 0, 0},
         COMMAND_CONFIG_OPTION(AT(where.command_config)),
         BOOTSTRAP_OPTIONS(AT(where.bootstrap), true),
         {"timeout", CLI_DURATION_MS, AT(where.timeout_ms), "TIME", "request timeout (default 30s)", 0, 0},
@@ -31,7 +33,8 @@ static const struct cli_exit_row exits[] = {
         {CLI_FAILED, "the request was rejected, or a partition does not exist"},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
-        {CLI_INCOMPLETE, "a partition has no online replica; start one and retry"},
+        {CLI_INCOMPLETE,
+         "a partition has no online replica, or --all found offline partitions and lacks --execute"},
         {0, NULL},
 };
 
@@ -83,6 +86,58 @@ static int report(const struct elect_leaders_response *res, bool json)
         return status;
 }
 
+static void print_ids(const char *before, const json_t *ids)
+{
+        printf("%s%s", before, json_array_size(ids) == 0 ? "none" : "");
+        for (size_t i = 0; i < json_array_size(ids); i++)
+                printf("%s%d", i > 0 ? "," : "", (int)json_integer_value(json_array_get(ids, i)));
+}
+
+static json_t *preview_partition(const struct metadata_response *m, struct wire_str topic,
+                                 const struct metadata_response_partition *p)
+{
+        json_t *online = json_array(), *offline = json_array();
+
+        for (int32_t i = 0; i < p->replica_nodes.n; i++) {
+                int32_t id = p->replica_nodes.items[i];
+                bool is_online = cluster_is_live(m, id) &&
+                                 !ids_contain(p->offline_replicas.items, p->offline_replicas.n, id);
+
+                (void)json_array_append_new(is_online ? online : offline, json_integer(id));
+        }
+        printf("%.*s-%d", (int)topic.len, topic.data, p->partition_index);
+        if (json_array_size(online) == 0) {
+                puts(" would stay offline: it has no online replica");
+        } else {
+                print_ids(" would lose the records that are not on its online replicas (", online);
+                print_ids("); offline replicas: ", offline);
+                putchar('\n');
+        }
+        return json_pack("{s:o, s:i, s:s, s:o, s:o}", "topic", json_out_str(topic), "partition",
+                         (int)p->partition_index, "result", "planned", "online_replicas", online,
+                         "offline_replicas", offline);
+}
+
+/* The status is no success, so that a script which lacks --execute does not take the partitions for online.
+ */
+static int preview(const struct metadata_response *m, bool json)
+{
+        cleanup_with(json_decrefp) json_t *results = json_array();
+
+        for (const struct metadata_response_topic *t = m->topics.items; t < m->topics.items + m->topics.n;
+             t++)
+                for (int32_t i = 0; i < t->partitions.n; i++)
+                        if (!cluster_is_live(m, t->partitions.items[i].leader_id))
+                                (void)json_array_append_new(
+                                        results, preview_partition(m, t->name, &t->partitions.items[i]));
+        puts(json_array_size(results) == 0
+                     ? "No election is needed: every selected partition has a leader"
+                     : "Nothing was changed. To accept these losses, repeat the command with --execute.");
+        if (json)
+                json_out_print(json_pack("{s:O}", "partitions", results));
+        return json_array_size(results) == 0 ? CLI_OK : CLI_INCOMPLETE;
+}
+
 static int elect(struct cluster *c, const struct options *o)
 {
         cleanup_with(znode_partitions_done) struct znode_partition_list list = {0};
@@ -91,6 +146,8 @@ static int elect(struct cluster *c, const struct options *o)
         int r;
 
         r = cluster_metadata(c, o->topic, &m);
+        if (r == 0 && o->all && !o->execute)
+                return preview(m, o->where.json);
         if (r == 0 && o->topic && !cluster_topic(m, o->topic))
                 return cli_fail(CLI_FAILED, "unclean-election", "topic %s does not exist", o->topic);
         if (r == 0 && o->topic)
@@ -118,7 +175,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 
 const struct cli_verb cli_verb_unclean_election = {
         .name = "unclean-election",
-        .synopsis = "--topic TOPIC [--partition P] | --all [OPTIONS]",
+        .synopsis = "--topic TOPIC [--partition P] | --all [--execute] [OPTIONS]",
         .summary = "elect leaders for offline partitions, accepting data loss",
         .details = "Elects the online replica with the most complete log. Records that only offline brokers "
                    "hold are\nlost. Partitions that have a leader are not changed.",
