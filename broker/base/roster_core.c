@@ -1,10 +1,12 @@
 #include "base/roster_core.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/compare.h"
+#include "base/replication_core.h"
 
 void roster_done(struct roster *r)
 {
@@ -229,11 +231,32 @@ int roster_place(const struct roster *r, struct assignment_request request, int3
         /* As in Kafka, a leader is enough if too few brokers serve. A withdrawn broker leads as a last
          * resort. */
         for (int32_t i = 0; i < request.n_partitions; i++, ret += s.factor)
-                if (!ensure_present(&s, ret, MAX(min_isr, 1), PRESENCE_SERVING) &&
+                if (!ensure_present(&s, ret, MAX(replication_min_isr(min_isr, s.factor), 1),
+                                    PRESENCE_SERVING) &&
                     !ensure_present(&s, ret, 1, PRESENCE_WITHDRAWN))
                         return reject(ASSIGNMENT_BAD_FACTOR, "all brokers are offline: start one", error,
                                       ret_fault);
         return 0;
+}
+
+void roster_extend(const struct roster *r, int32_t partition, int32_t *replicas, int32_t n, int32_t factor)
+{
+        struct substitution s = {.roster = r};
+        int32_t preferred;
+
+        assert(n > 0 && n < factor && factor <= r->n);
+        /* The first round takes only unused racks. */
+        for (int32_t i = 0; n < factor; i++) {
+                const struct roster_entry *e = &r->items[(partition + i) % r->n];
+
+                s.factor = n;
+                if (!ids_contain(replicas, n, e->broker) &&
+                    (i >= r->n || count_in_rack(&s, replicas, -1, e) == 0))
+                        replicas[n++] = e->broker;
+        }
+        preferred = replicas[partition % factor];
+        replicas[partition % factor] = replicas[0];
+        replicas[0] = preferred;
 }
 
 int roster_check(const struct roster *r, int32_t partition, const int32_t *replicas, int32_t n,

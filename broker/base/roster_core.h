@@ -49,6 +49,9 @@ int roster_observe(struct roster *r, const struct roster_facts *f) must_check;
  * unknown. */
 int roster_place(const struct roster *r, struct assignment_request request, int32_t min_isr, int32_t *ret,
                  char error[ASSIGNMENT_TEXT_SIZE], enum assignment_fault *ret_fault) must_check;
+/* Appends brokers to the @n @replicas of @partition until it has @factor, which the roster must allow. Both
+ * the new replicas and the preferred leader rotate with the partition's number. */
+void roster_extend(const struct roster *r, int32_t partition, int32_t *replicas, int32_t n, int32_t factor);
 /* assignment_check() with the roster's brokers. One of @replicas must be online. */
 int roster_check(const struct roster *r, int32_t partition, const int32_t *replicas, int32_t n,
                  int32_t first_factor, char error[ASSIGNMENT_TEXT_SIZE], enum assignment_fault *ret_fault)

@@ -191,10 +191,12 @@ static const struct config_row rows[] = {
 
         {"num.partitions", CONFIG_INT32, AT(num_partitions), "1", 1, 100000,
          .help = "Default partition count for new topics."},
-        {"default.replication.factor", CONFIG_INT32, AT(default_replication_factor), "1", 1, INT16_MAX,
-         .help = "Default replication factor for new topics."},
-        {"min.insync.replicas", CONFIG_INT32, AT(min_insync_replicas), "1", 1, INT16_MAX,
-         .help = "In-sync replicas required for acks=all; topics can override it."},
+        {"default.replication.factor", CONFIG_INT32, AT(default_replication_factor), "3", 1, INT16_MAX,
+         .help = "Default replication factor for new topics. Unless it is set, a topic in a smaller cluster "
+                 "starts with one replica per broker, and gains the others as brokers join."},
+        {"min.insync.replicas", CONFIG_INT32, AT(min_insync_replicas), "2", 1, INT16_MAX,
+         .help = "In-sync replicas required for acks=all; topics can override it. Unless it is set, a "
+                 "partition with fewer than three replicas requires one."},
         {"auto.create.topics.enable", CONFIG_BOOL, AT(auto_create_topics), "true",
          .help = "Create a missing topic when a client requests its metadata."},
         {"unclean.leader.election.enable", CONFIG_BOOL, AT(unclean_leader_election), "false",

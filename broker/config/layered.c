@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/slog.h"
+#include "config/remembered_core.h"
 
 static void overlay_defaults(const struct layer_view *layer, enum setting_source source, const char *entity,
                              struct broker_dynamic *d)
@@ -40,6 +41,22 @@ void layered_defaults(const struct settings_view *v, int32_t broker, struct brok
         *ret = (struct broker_dynamic)BROKER_DYNAMIC_DEFAULTS;
         overlay_defaults(&v->layers[LAYER_CLUSTER], SOURCE_ALL_BROKERS, ZNODE_DEFAULT_ENTITY, ret);
         overlay_defaults(&v->layers[LAYER_BROKER], SOURCE_BROKER, name, ret);
+}
+
+void layered_remembered(const struct broker_config *file, const struct znode_config *stored,
+                        struct broker_dynamic *d)
+{
+        for (size_t i = 0; i < settings_count(SETTINGS_TOPIC); i++) {
+                const char *key = settings_at(SETTINGS_TOPIC, i)->broker_key;
+                const char *value = key && !d->sources[i] ? remembered_value(file, stored, key) : NULL;
+                char error[256];
+
+                if (value && broker_dynamic_set(d, SOURCE_FILE, key, value, error) < 0)
+                        slog_warning("broker-config-ignored",
+                                     "ignoring a broker setting in ZooKeeper; if it is a retention or "
+                                     "cleanup setting, no records are deleted",
+                                     SL_STR("entity", ZNODE_REMEMBERED_ENTITY), SL_STR("why", error));
+        }
 }
 
 bool layered_topic(const char *topic, const struct layer_view *own, struct topic_config *c)

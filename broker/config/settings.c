@@ -150,7 +150,7 @@ static const struct setting topic_settings[] = {
          "0.5", "log.cleaner.min.cleanable.ratio", NULL, is_ratio, "a number from 0 to 1"},
         {"min.compaction.lag.ms", SETTING_INT64, STORE_INT64, TOPIC(log.min_compaction_lag_ms), 0, INT64_MAX,
          "0", "log.cleaner.min.compaction.lag.ms", NULL, NULL, NULL},
-        {"min.insync.replicas", SETTING_INT32, STORE_INT32, TOPIC(min_insync_replicas), 1, INT32_MAX, "1",
+        {"min.insync.replicas", SETTING_INT32, STORE_INT32, TOPIC(min_insync_replicas), 1, INT32_MAX, "2",
          "min.insync.replicas", NULL, NULL, NULL},
         {"preallocate", SETTING_BOOL, STORE_NOT, 0, 0, 0, "false", "log.preallocate", bools, NULL, NULL},
         {"remote.log.copy.disable", SETTING_BOOL, STORE_NOT, 0, 0, 0, "false", NULL, bools, NULL, NULL},

@@ -107,6 +107,7 @@ static int on_tick(struct loop *l, void *userdata)
         drain_history_tick(c);
         demotion_tick(c);
         roster_tick(c);
+        replica_growth_tick(c);
         slot_tick(c);
         shutdown_copy_tick(c);
         recovery_tick(c);
@@ -288,9 +289,8 @@ static void fill_options(struct controller *c, const struct controller_options *
 {
         c->o = *o;
         c->o.default_num_partitions = o->default_num_partitions > 0 ? o->default_num_partitions : 1;
-        c->o.default_replication_factor =
-                (int16_t)(o->default_replication_factor > 0 ? o->default_replication_factor : 1);
-        c->o.default_min_insync_replicas = MAX(o->default_min_insync_replicas, 1);
+        c->o.default_replication_factor = (int16_t)(o->default_replication_factor ?: 1);
+        c->o.default_min_insync_replicas = o->default_min_insync_replicas ?: 1;
         c->o.request_timeout_ms = o->request_timeout_ms > 0 ? o->request_timeout_ms : 30000;
         c->o.retry_backoff_ms = o->retry_backoff_ms > 0 ? o->retry_backoff_ms : 100;
         c->o.stop_replica_timeout_ms = o->stop_replica_timeout_ms > 0 ? o->stop_replica_timeout_ms : 5000;

@@ -54,12 +54,14 @@ struct controller_options {
         struct mirror *mirror; /* needed for an election; stop it after the controller, and free it last */
         int32_t broker_id;
         struct zk *zk; /* borrowed; zk_free() it after controller_stop() and before controller_free() */
-        const char *inter_broker_listener;   /* listener name for requests to brokers; NULL: "PLAINTEXT" */
-        int32_t default_num_partitions;      /* num.partitions, for CreateTopics with -1; 0: 1 */
+        const char *inter_broker_listener; /* listener name for requests to brokers; NULL: "PLAINTEXT" */
+        int32_t default_num_partitions;    /* num.partitions, for CreateTopics with -1; 0: 1 */
+        /* If one of the next two is REPLICATION_UNSET, the value that the cluster remembers applies. */
         int16_t default_replication_factor;  /* default.replication.factor; 0: 1 */
         int32_t default_min_insync_replicas; /* min.insync.replicas of topics that do not set it; 0: 1 */
         bool unclean_leader_election;        /* unclean.leader.election.enable; default false */
         bool delete_topic_disabled;          /* delete.topic.enable=false */
+        bool delete_topic_unset;             /* the file lacks that key, so the remembered value applies */
         bool auto_leader_rebalance;          /* auto.leader.rebalance.enable (D11); default false */
         bool no_leadership_return;           /* leadership.return.enable=false (D11) */
         int64_t leader_imbalance_check_ms;   /* leader.imbalance.check.interval.seconds; 0: 300000 */

@@ -66,6 +66,7 @@ controller_lib = static_library('controller', files(
         'topics/reassign.c',
         'topics/reassign_api.c',
         'topics/rebalance.c',
+        'topics/replica_growth.c',
         'topics/roster.c',
         'topics/tool_znode.c',
         'topics/topics.c',

@@ -17,6 +17,7 @@ struct group_coordinator {
         struct metadata_cache *metadata;
         struct loop_timer *timer;
         int64_t timer_ms, next_expiry_ms;
+        _Atomic int64_t retention_minutes;
         struct group_env env;
         struct internal_hosts hosts;
 };
@@ -73,6 +74,7 @@ static void begin_event(struct group_coordinator *c)
         c->env.now_ms = c->hosts.now_ms = clock_mono_ms();
         c->env.real_ms = clock_retention_start_ms();
         c->env.doubt_ms = MAX(c->env.real_ms - clock_expiry_ms(), INT64_C(0));
+        c->env.options.retention_minutes = c->retention_minutes;
         update_catalog(c);
 }
 
@@ -251,6 +253,11 @@ struct internal_hosts *group_coordinator_hosts(struct group_coordinator *c)
         return &c->hosts;
 }
 
+void group_coordinator_set_retention(struct group_coordinator *c, int64_t minutes)
+{
+        c->retention_minutes = minutes;
+}
+
 int group_coordinator_new(struct loop *loop, const struct group_options *o, struct replica_manager *replicas,
                           struct metadata_cache *metadata, struct group_coordinator **ret)
 {
@@ -261,6 +268,7 @@ int group_coordinator_new(struct loop *loop, const struct group_options *o, stru
                 return -ENOMEM;
         c->metadata = metadata;
         c->env.options = *o;
+        c->retention_minutes = o->retention_minutes;
         c->next_expiry_ms = clock_mono_ms() + o->retention_check_interval_ms;
         timer_wheel_init(&c->env.timers, clock_mono_ms());
         r = internal_hosts_init(&c->hosts, &group_host_ops, &c->env, replicas, loop, on_notified);

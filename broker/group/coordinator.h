@@ -21,6 +21,8 @@ struct group_coordinator *group_coordinator_free(struct group_coordinator *c);
 /* [any thread] For notices and the partition count. A notice of -1 means that the cluster's metadata changed.
  */
 struct internal_hosts *group_coordinator_hosts(struct group_coordinator *c);
+/* [any thread] Replaces offsets.retention.minutes. */
+void group_coordinator_set_retention(struct group_coordinator *c, int64_t minutes);
 
 struct group_request {
         struct group_call call;                /* after group_call_prepare() */

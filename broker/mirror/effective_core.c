@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/properties.h"
+#include "base/replication_core.h"
 
 #define MIN_ISR "min.insync.replicas"
 #define UNCLEAN "unclean.leader.election.enable"
@@ -30,9 +31,16 @@ int settings_view_take(const struct mirror_core *c, const char *topic, struct se
 {
         const struct mirror_node *nodes[N_LAYERS] = {c->defaults[0], c->defaults[1],
                                                      topic ? mirror_core_find(c, c->settings, topic) : NULL};
-        uint64_t since = 1, seen = UINT64_MAX;
+        const struct mirror_node *remembered = c->defaults[2];
+        uint64_t since = MAX(remembered->since, UINT64_C(1)), seen = remembered->seen;
 
-        *ret = (struct settings_view){.layers[LAYER_TOPIC].error = topic ? -ENOENT : 0};
+        *ret = (struct settings_view){.layers[LAYER_TOPIC].error = topic ? -ENOENT : 0,
+                                      .remembered_znode_version =
+                                              remembered->value.r == 0 ? remembered->value.version : -1};
+        if (take_layer(c, remembered, &ret->remembered) < 0)
+                return -ENOMEM;
+        if (ret->remembered.config.n > 0)
+                ret->remembered.error = 0;
         for (int i = 0; i < N_LAYERS && nodes[i]; i++) {
                 if (take_layer(c, nodes[i], &ret->layers[i]) < 0)
                         return -ENOMEM;
@@ -47,6 +55,7 @@ void settings_view_done(struct settings_view *v)
 {
         for (int i = 0; i < N_LAYERS; i++)
                 znode_config_done(&v->layers[i].config);
+        znode_config_done(&v->remembered.config);
 }
 
 uint64_t settings_topic_version(const struct mirror_core *c, const char *topic)
@@ -84,6 +93,8 @@ struct replication_settings replication_overlay(struct replication_settings belo
 struct replication_settings replication_defaults(struct replication_settings file,
                                                  const struct settings_view *v)
 {
+        if (file.min_isr == REPLICATION_UNSET)
+                file = replication_overlay(file, &v->remembered);
         return replication_overlay(replication_overlay(file, &v->layers[LAYER_CLUSTER]),
                                    &v->layers[LAYER_BROKER]);
 }

@@ -87,7 +87,8 @@ int mirror_core_init(struct mirror_core *c, int32_t broker)
         (void)snprintf(name, sizeof(name), "%d", broker);
         c->defaults[0] = mirror_core_child(c, c->brokers, ZNODE_DEFAULT_ENTITY);
         c->defaults[1] = mirror_core_child(c, c->brokers, name);
-        return c->defaults[0] && c->defaults[1] ? 0 : -ENOMEM;
+        c->defaults[2] = mirror_core_child(c, c->brokers, ZNODE_REMEMBERED_ENTITY);
+        return c->defaults[0] && c->defaults[1] && c->defaults[2] ? 0 : -ENOMEM;
 }
 
 void mirror_core_done(struct mirror_core *c)
@@ -101,7 +102,7 @@ void mirror_core_done(struct mirror_core *c)
 
 static bool holds_defaults(const struct mirror_core *c, const struct mirror_node *n)
 {
-        return n == c->defaults[0] || n == c->defaults[1];
+        return n == c->defaults[0] || n == c->defaults[1] || n == c->defaults[2];
 }
 
 static bool has_only_throttles(const struct znode_config *z)

@@ -48,7 +48,7 @@ struct mirror_core {
         struct map *nodes; /* by path */
         struct list roots;
         struct mirror_node *assignments, *settings, *brokers; /* three of the roots */
-        struct mirror_node *defaults[2];                      /* of the cluster, and of this broker */
+        struct mirror_node *defaults[3]; /* of the cluster, of this broker, and the remembered ones */
         uint64_t clock;
         bool has_broken;  /* a node has been found to await a repair since mirror_core_forget_broken() */
         unsigned changed; /* the scopes in which a value has changed; the caller resets it */

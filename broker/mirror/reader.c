@@ -8,7 +8,7 @@
 #include "base/slog.h"
 #include "mirror/mirror_internal.h"
 
-#define BATCH_NODES (ZK_READ_BATCH - 2) /* leaves room for the defaults */
+#define BATCH_NODES (ZK_READ_BATCH - 3) /* leaves room for the defaults */
 #define BATCH_ROOM  (2 * ZK_READ_BATCH) /* and for the assignments of topics without settings */
 
 struct batch {
@@ -167,7 +167,7 @@ int reader_read_settings(struct mirror *m)
         struct mirror_core *c = &m->core;
         int r = 0;
 
-        if (c->defaults[0]->is_stale || c->defaults[1]->is_stale)
+        if (c->defaults[0]->is_stale || c->defaults[1]->is_stale || c->defaults[2]->is_stale)
                 r = read_batch(m, &(struct batch){.adds_defaults = true});
         return r ?: read_stale(m, &c->settings->children, MIRROR_TOPICS, true);
 }

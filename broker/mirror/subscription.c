@@ -43,7 +43,7 @@ static void take_view(struct subscription *s, const char *topic, struct settings
 {
         const struct layer_view *cluster = &ret->layers[LAYER_CLUSTER], *broker = &ret->layers[LAYER_BROKER];
         int r = settings_view_take(mirror_lock(s->mirror), topic, ret);
-        uint64_t version = MAX(cluster->version, broker->version);
+        uint64_t version = MAX(MAX(cluster->version, broker->version), ret->remembered.version);
 
         mirror_unlock(s->mirror);
         if (r < 0)

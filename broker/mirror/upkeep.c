@@ -32,16 +32,19 @@ static int mark(struct mirror *m, struct mirror_node *n)
         cleanup_with(buf_donep) struct buf text = {0};
         char owner[ZNODE_PATH_SIZE] = ZNODE_TOPICS;
         bool is_of_topic = n->parent == m->core.settings;
+        /* Only brokers write the remembered settings, so no operator could know a better value. */
+        bool restores = n == m->core.defaults[2];
         int r;
 
         if (!mirror_node_is_missing(n))
                 return 0;
         if (is_of_topic)
                 znode_path_topic(mirror_node_name(n), owner);
-        if (buf_printf(&text, MIRROR_MISSING_PREFIX "%s", n->last_valid) < 0 || !buf_cstr(&text))
+        if (buf_printf(&text, "%s%s", restores ? "" : MIRROR_MISSING_PREFIX, n->last_valid) < 0 ||
+            !buf_cstr(&text))
                 return -ENOMEM;
         r = create_if_owned(m, owner, n->path, buf_cstr(&text));
-        if (r == 0)
+        if (r == 0 && !restores)
                 slog_error("settings-znode-missing",
                            "a znode with settings was deleted, so no records expire and stops wait wherever "
                            "they apply; it now shows its last known value, which you can set again with "

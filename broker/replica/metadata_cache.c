@@ -526,8 +526,10 @@ bool metadata_cache_leader(struct metadata_cache *m, struct wire_str topic, int3
         p = t ? metadata_find_partition(t, partition) : NULL;
         if (p) {
                 b = metadata_find_broker(m, p->leader);
-                *ret = (struct metadata_leader){
-                        .leader_id = p->leader, .leader_epoch = p->leader_epoch, .alive = b};
+                *ret = (struct metadata_leader){.leader_id = p->leader,
+                                                .leader_epoch = p->leader_epoch,
+                                                .n_replicas = p->n_replicas,
+                                                .alive = b};
                 if (b)
                         ret->broker = *b;
         }

@@ -35,7 +35,7 @@ struct metadata_broker {
 
 struct metadata_leader {
         int32_t leader_id; /* -1: no leader */
-        int32_t leader_epoch;
+        int32_t leader_epoch, n_replicas;
         bool alive; /* the leader is among the live brokers; @broker is filled */
         struct metadata_broker broker;
 };

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/replication_core.h"
 #include "base/slog.h"
 #include "log/log_purge.h"
 #include "log/write_behind.h"
@@ -24,8 +25,6 @@
  * after that. */
 #define GAP_GRACE_MS  2000
 #define GAP_RECENT_MS 10000
-/* With fewer replicas, every planned restart would leave the leader alone, and slow its writes. */
-#define LONE_SYNC_REPLICAS 3
 
 static const struct {
         const char *name;
@@ -231,7 +230,7 @@ void partition_set_min_isr(struct partition *p, int32_t min_isr, int64_t now_ms,
         p->min_isr = min_isr;
         if (p->role == REPLICA_LEADER) {
                 p->leader.may_commit = partition_acts_alone(p, lease);
-                leader_set_min_isr(&p->leader, min_isr, now_ms, &e);
+                leader_set_min_isr(&p->leader, replication_min_isr(min_isr, p->factor), now_ms, &e);
                 partition_take_effects(p, &e, ret);
         }
         pthread_mutex_unlock(&p->lock);
@@ -289,12 +288,13 @@ static int16_t accept(const struct partition *p, const struct partition_assignme
 static int begin_leading(struct partition *p, const struct partition_assignment *a, bool lease,
                          int64_t now_ms, struct partition_effects *effects)
 {
+        const int32_t factor = a->n_replicas - a->n_adding;
         struct leader_effects e;
         struct leader_start s = {
                 .self = p->env->broker_id,
                 .epoch = a->leader_epoch,
                 .partition_epoch = a->partition_epoch,
-                .min_isr = p->min_isr,
+                .min_isr = replication_min_isr(p->min_isr, factor),
                 .replicas = a->replicas,
                 .isr = a->isr,
                 .n_replicas = a->n_replicas,
@@ -304,7 +304,7 @@ static int begin_leading(struct partition *p, const struct partition_assignment 
                 .leo = partition_log_end_offset(p->log),
                 .hw = p->hw,
                 .syncs = p->syncs,
-                .syncs_alone = a->n_replicas >= LONE_SYNC_REPLICAS,
+                .syncs_alone = factor > 1, /* a single replica never promised a second copy */
                 .synced = partition_log_recovery_point(p->log),
                 .now_ms = now_ms,
                 .was_leader = p->role == REPLICA_LEADER,
@@ -330,6 +330,7 @@ static void take_assignment(struct partition *p, const struct partition_assignme
         free(p->replicas);
         p->replicas = replicas;
         p->n_replicas = a->n_replicas;
+        p->factor = a->n_replicas - a->n_adding;
         partition_changed(p);
         p->in_isr = ids_contain(a->isr, a->n_isr, p->env->broker_id);
         p->leader_id = a->leader;

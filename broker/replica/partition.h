@@ -102,12 +102,13 @@ struct partition {
         struct list loads;     /* see partition_load.c */
         int64_t cold_end;      /* a fetch has found the offset before this one missing from the page cache */
         int64_t cold_until_ms; /* after that, the kernel is asked again */
-        int32_t min_isr;
-        bool syncs;     /* the topic wants every record synced before it is acknowledged */
-        bool caught_up; /* follower: reached the leader's HW since it follows */
-        bool in_isr;    /* follower: as the controller last said */
-        bool adding;    /* a reassignment is adding this replica */
-        bool loading;   /* leader: its coordinator is not serving yet */
+        int32_t min_isr;       /* as configured; see replication_min_isr() */
+        int32_t factor;        /* the replicas without those that a reassignment is adding */
+        bool syncs;            /* the topic wants every record synced before it is acknowledged */
+        bool caught_up;        /* follower: reached the leader's HW since it follows */
+        bool in_isr;           /* follower: as the controller last said */
+        bool adding;           /* a reassignment is adding this replica */
+        bool loading;          /* leader: its coordinator is not serving yet */
         /* Follower: its damaged log was set aside, and it counts as damaged until it has caught up. */
         bool replaces_damage;
         /* Truncation below the high watermark: follower_may_truncate(). */
@@ -163,7 +164,7 @@ struct partition_assignment {
         struct uuid topic_id;
         int32_t leader, leader_epoch, partition_epoch;
         const int32_t *replicas, *isr;
-        int32_t n_replicas, n_isr;
+        int32_t n_replicas, n_isr, n_adding;
         int32_t unclean_epoch; /* of the latest unclean election; 0: none known */
         bool adding;
 };

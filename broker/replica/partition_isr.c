@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/replication_core.h"
 #include "base/slog.h"
 #include "log/last_page.h"
 #include "wire/error.h"
@@ -141,7 +142,7 @@ static int info_locked(struct partition *p, struct arena *a, struct replica_info
                                      .replicas = ids,
                                      .n_replicas = p->n_replicas,
                                      .isr = ids + p->n_replicas,
-                                     .min_isr = p->min_isr};
+                                     .min_isr = replication_min_isr(p->min_isr, p->factor)};
         for (size_t i = 0; i < n_isr; i++) {
                 if (p->leader.replicas[i].in_isr)
                         ids[p->n_replicas + ret->n_isr++] = p->leader.replicas[i].id;

@@ -135,6 +135,7 @@ static struct order order_of(struct wire_str topic, const struct uuid *id,
                          .isr = s->isr.items,
                          .n_replicas = MAX(s->replicas.n, 0),
                          .n_isr = MAX(s->isr.n, 0),
+                         .n_adding = MAX(s->adding_replicas.n, 0),
                          /* Apache Kafka's controller marks an unclean election with the recovery state. */
                          .unclean_epoch = s->leader_recovery_state ? s->leader_epoch : s->unclean_epoch},
                 .is_new = s->is_new,

@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/replication_core.h"
+#include "config/remembered_core.h"
 #include "controller/controller.h"
 #include "wire/describe_configs.h"
 #include "wire/error.h"
@@ -132,14 +134,28 @@ static void add_layer(struct item *it, enum settings_scope scope, const struct z
         layers[(*n)++] = (struct layer){name, value, source};
 }
 
+/* A topic is described by its first partition. */
+static const char *default_text(struct item *it, const struct setting *s)
+{
+        struct metadata_leader first;
+        char text[12];
+
+        if (strcmp(s->name, "min.insync.replicas") != 0 || it->in->resource_type != CONFIG_SCOPE_TOPIC ||
+            !metadata_cache_leader(it->d->s->metadata, it->in->resource_name, 0, &first))
+                return s->default_text;
+        (void)snprintf(text, sizeof(text), "%d", replication_min_isr(REPLICATION_UNSET, first.n_replicas));
+        return keep(it, text).data;
+}
+
 static void add_static_layers(struct item *it, const struct setting *s, struct layer *layers, size_t *n)
 {
         const char *name = settings_name(SETTINGS_BROKER, s);
+        const char *kept = remembered_value(it->d->s->config, &it->d->s->remembered, name);
         char text[TEXT_SIZE];
 
-        if (settings_default(s, it->d->s->config, NULL, text, sizeof(text)) == SOURCE_FILE)
-                layers[(*n)++] = (struct layer){name, keep(it, text).data, SOURCE_FILE};
-        layers[(*n)++] = (struct layer){name, s->default_text, SOURCE_DEFAULT};
+        if (kept || settings_default(s, it->d->s->config, NULL, text, sizeof(text)) == SOURCE_FILE)
+                layers[(*n)++] = (struct layer){name, keep(it, kept ?: text).data, SOURCE_FILE};
+        layers[(*n)++] = (struct layer){name, default_text(it, s), SOURCE_DEFAULT};
 }
 
 static int describe_topic(struct item *it)
@@ -157,7 +173,7 @@ static int describe_topic(struct item *it)
                 if (!is_asked_for(it, s->name))
                         continue;
                 add_layer(it, SETTINGS_TOPIC, &it->own, s->name, SOURCE_TOPIC, layers, &n);
-                if (dynamic->sources[i])
+                if (dynamic->sources[i] && dynamic->sources[i] != SOURCE_FILE)
                         layers[n++] = (struct layer){s->broker_key, dynamic->values[i],
                                                      (enum setting_source)dynamic->sources[i]};
                 add_static_layers(it, s, layers, &n);
@@ -232,14 +248,16 @@ static int describe_broker(struct item *it)
         for (size_t i = 0; it->name[0] && i < n_rows; i++) {
                 char text[TEXT_SIZE];
                 struct layer layers[2];
+                const char *kept;
                 size_t n = 0;
 
                 if (rows[i].type == CONFIG_PREFIXED || !is_asked_for(it, rows[i].key) ||
                     settings_find(SETTINGS_BROKER, rows[i].key) || is_described_as_ignored(it, rows[i].key))
                         continue;
                 (void)config_row_text(&rows[i], it->d->s->config, text, sizeof(text));
-                if (!rows[i].default_text || strcmp(rows[i].default_text, text) != 0)
-                        layers[n++] = (struct layer){rows[i].key, text, SOURCE_FILE};
+                kept = remembered_value(it->d->s->config, &it->d->s->remembered, rows[i].key);
+                if (kept || !rows[i].default_text || strcmp(rows[i].default_text, text) != 0)
+                        layers[n++] = (struct layer){rows[i].key, kept ?: text, SOURCE_FILE};
                 if (rows[i].default_text)
                         layers[n++] = (struct layer){rows[i].key, rows[i].default_text, SOURCE_DEFAULT};
                 put(it, rows[i].key, row_types[rows[i].type], true, rows[i].help, layers, n);

@@ -5,6 +5,8 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "base/replication_core.h"
+#include "config/remembered_core.h"
 #include "server/peers.h"
 #include "server/server_internal.h"
 #include "wire/alter_partition_reassignments.h"
@@ -48,12 +50,31 @@ static _Atomic int32_t *partition_count(const struct coordinator_topic *t)
         return &t->server->coordinators[t->which]->n_partitions;
 }
 
+static int32_t setting(const struct coordinator_topic *t, const char *key)
+{
+        return (int32_t)remembered_number(t->server->config, &t->server->remembered, key);
+}
+
+static int32_t full_factor(const struct coordinator_topic *t)
+{
+        return setting(t, t->which == INTERNAL_OFFSETS ? "offsets.topic.replication.factor"
+                                                       : "transaction.state.log.replication.factor");
+}
+
+/* Once the topic has all its replicas. */
+static int32_t full_min_isr(const struct coordinator_topic *t)
+{
+        return t->which == INTERNAL_OFFSETS
+                       ? replication_min_isr(t->server->replication_defaults.min_isr, full_factor(t))
+                       : setting(t, "transaction.state.log.min.isr");
+}
+
 /* While the topic has fewer replicas than configured, one of them must still be able to stop. */
 static struct wire_str min_isr_for(struct coordinator_topic *t, int32_t factor)
 {
-        int32_t min_isr = MIN(t->config->min_isr, factor);
+        int32_t min_isr = MIN(full_min_isr(t), factor);
 
-        if (factor < t->config->replication_factor)
+        if (factor < full_factor(t))
                 min_isr = MIN(min_isr, MAX(factor - 1, 1));
         (void)snprintf(t->min_isr, sizeof(t->min_isr), "%" PRId32, min_isr);
         return wire_str(t->min_isr);
@@ -129,10 +150,7 @@ static void create(struct coordinator_topic *t, int32_t factor)
 /* If the online brokers could not write to the full topic, it starts with them alone and grows. */
 static int32_t first_factor(const struct coordinator_topic *t)
 {
-        const int32_t min_isr =
-                t->which == INTERNAL_OFFSETS ? t->server->config->min_insync_replicas : t->config->min_isr;
-
-        return MIN(t->config->replication_factor, t->n_asked < min_isr ? t->n_asked : INT32_MAX);
+        return MIN(full_factor(t), t->n_asked < full_min_isr(t) ? t->n_asked : INT32_MAX);
 }
 
 static void on_versions(int r, const void *response, struct arena *arena, void *userdata)
@@ -288,7 +306,7 @@ static void choose_replicas(const struct metadata_response *m, const struct meta
 static void add_replicas(struct coordinator_topic *t, const struct metadata_response *m, struct arena *a)
 {
         const struct metadata_response_topic *current = &m->topics.items[0];
-        int32_t factor = MIN(t->config->replication_factor, m->brokers.n);
+        int32_t factor = MIN(full_factor(t), m->brokers.n);
         struct alter_partition_reassignments_request_topic topic = {
                 wire_str(t->name),
                 {WIRE_NEW(a, alter_partition_reassignments_request_partition, (size_t)current->partitions.n),
@@ -311,7 +329,7 @@ static void add_replicas(struct coordinator_topic *t, const struct metadata_resp
                 return;
         retry_later(t);
         /* The last step would leave a restarting broker, and perhaps its rack, out for good. */
-        if (factor == t->config->replication_factor && !controller_expects_no_broker(t->server->controller))
+        if (factor == full_factor(t) && !controller_expects_no_broker(t->server->controller))
                 return;
         if (clock_mono_ms() < t->next_growth_ms)
                 return;

@@ -4,7 +4,10 @@
 #include <string.h>
 
 #include "base/no_memory.h"
+#include "base/replication_core.h"
 #include "config/layered.h"
+#include "config/remembered_core.h"
+#include "server/remembering.h"
 #include "wire/internal_topics.h"
 
 void server_log_defaults(const struct broker_config *c, struct log_config *ret)
@@ -13,6 +16,14 @@ void server_log_defaults(const struct broker_config *c, struct log_config *ret)
 
         topic_config_defaults(c, NULL, &defaults);
         *ret = defaults.log;
+}
+
+struct replication_settings server_file_replication(const struct broker_config *c)
+{
+        bool is_given = broker_config_is_given(c, broker_config_row("min.insync.replicas"));
+
+        return (struct replication_settings){.min_isr = is_given ? c->min_insync_replicas : REPLICATION_UNSET,
+                                             .unclean = c->unclean_leader_election};
 }
 
 static int apply(struct server *s, const char *topic, const struct layer_view *own)
@@ -73,20 +84,54 @@ static bool adopt(struct server *s, const struct broker_dynamic *c)
         return defaults_changed;
 }
 
+static void log_kept(const struct server *s, const struct znode_config *now)
+{
+        for (size_t i = 0; remembered_key(i); i++) {
+                const char *key = remembered_key(i), *value = remembered_value(s->config, now, key);
+                const char *old = znode_config_get(&s->remembered, key);
+
+                if (value && (!old || strcmp(old, value) != 0))
+                        slog_notice("setting-kept",
+                                    "this broker's file lacks a setting, so it keeps the cluster's value; "
+                                    "set the key to change it",
+                                    SL_STR("key", key), SL_STR("value", value));
+        }
+}
+
+/* Returns whether the remembered settings are known. */
+static bool take_remembered(struct server *s, const struct settings_view *v)
+{
+        cleanup_with(buf_donep) struct buf text = {0};
+        bool is_known;
+
+        log_kept(s, &v->remembered.config);
+        znode_config_done(&s->remembered);
+        if (znode_config_encode(&v->remembered.config, &text) < 0 ||
+            znode_config_decode((const char *)text.data, text.len, &s->remembered) < 0)
+                no_memory_exit("topic settings");
+        /* Before the znode exists, another broker's file may have a longer retention than this one's. */
+        s->has_remembered |= v->remembered_znode_version >= 0 || s->remembered.n > 0;
+        is_known = s->has_remembered && v->remembered.error == 0;
+        group_coordinator_set_retention(s->groups, is_known ? remembered_number(s->config, &s->remembered,
+                                                                                "offsets.retention.minutes")
+                                                            : INT32_MAX);
+        return is_known;
+}
+
 static bool on_defaults(const struct settings_view *v, void *userdata)
 {
         struct server *s = userdata;
         const struct replication_settings before = s->replication_defaults;
-        const struct replication_settings file = {.min_isr = s->config->min_insync_replicas,
-                                                  .unclean = s->config->unclean_leader_election};
         struct broker_dynamic dynamic;
         bool changed;
 
         if (s->state >= SERVER_STOPPING)
                 return false;
         layered_defaults(v, s->config->broker_id, &dynamic);
+        layered_remembered(s->config, &v->remembered.config, &dynamic);
+        dynamic.retention_unknown |= !take_remembered(s, v);
         changed = adopt(s, &dynamic);
-        s->replication_defaults = replication_defaults(file, v);
+        s->replication_defaults = replication_defaults(server_file_replication(s->config), v);
         server_update_registration(s);
         return changed || !replication_settings_equal(before, s->replication_defaults);
 }
@@ -96,5 +141,7 @@ int server_start_configs(struct server *s)
         const struct subscription_ops ops = {.on_defaults = on_defaults, .on_topic = on_topic, .userdata = s};
 
         topic_config_defaults(s->config, NULL, &s->topic_defaults);
-        return subscription_new(s->mirror, s->control_loop, &ops, &s->settings);
+        s->replication_defaults = server_file_replication(s->config);
+        return subscription_new(s->mirror, s->control_loop, &ops, &s->settings)
+                       ?: remembering_new(s, &s->remembering);
 }

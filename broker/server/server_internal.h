@@ -103,8 +103,11 @@ struct server {
         struct broker_dynamic dynamic;      /* in force */
         pthread_mutex_t dynamic_lock;       /* the controller's thread reads it too */
         struct topic_config topic_defaults; /* by it and the file */
-        int32_t registered_min_isr;         /* the default in this broker's registration; 0: unknown */
-        bool awaits_settings;               /* the registration follows their read */
+        struct remembering *remembering;
+        struct znode_config remembered; /* see config/remembered_core.h */
+        bool has_remembered;            /* that znode has existed */
+        int32_t registered_min_isr;     /* the default in this broker's registration; 0: unknown */
+        bool awaits_settings;           /* the registration follows their read */
         struct producer_ids *producer_ids;
         struct dir_report *dir_report;
         struct clock_checker *clock_checker;

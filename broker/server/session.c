@@ -20,6 +20,7 @@
 #include "base/slog.h"
 #include "replica/last_records.h"
 #include "server/missed_deletions.h"
+#include "server/remembering.h"
 
 #define SECURITY_POLL_MS 20
 #define ACCESS_DENIED                                                                                        \
@@ -112,6 +113,7 @@ static void on_registered(const struct zk_registration_result *res, void *userda
         replica_manager_set_broker_epoch(s->replicas, res->broker_epoch);
         missed_deletions_apply(s);
         server_update_registration(s);
+        remembering_on_registered(s->remembering);
         backup_updater_resume(s->backup_updater);
         producer_ids_reserve(s->producer_ids);
         dir_report_on_session(s->dir_report);
@@ -151,7 +153,7 @@ static struct znode_broker describe_self(const struct server *s,
                 .n_endpoints = all->n,
                 .rack = is_set(s->config->rack) ? s->config->rack : NULL,
                 .admin_endpoint = (char *)s->admin_endpoint,
-                .min_insync_replicas = s->topic_defaults.min_insync_replicas,
+                .min_insync_replicas = s->replication_defaults.min_isr,
                 .first_epoch = s->first_epoch,
                 .abandoned_epoch = s->abandoned_epoch,
                 .timestamp_ms = clock_real_ms(),
@@ -212,7 +214,7 @@ static void republish(struct server *s)
 void server_update_registration(struct server *s)
 {
         if (s->state < SERVER_STOPPING && atomic_load(&s->broker_epoch) >= 0 &&
-            s->registered_min_isr != s->topic_defaults.min_insync_replicas)
+            s->registered_min_isr != s->replication_defaults.min_isr)
                 republish(s);
 }
 

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/processors.h"
+#include "base/replication_core.h"
 #include "base/slog.h"
 #include "log/log_producers.h"
 #include "server/descriptors.h"
@@ -140,7 +141,7 @@ static int start_replicas(struct server *s)
                 metadata_cache_expect_topics(s->metadata);
         replica_options_default(&o);
         o.broker_id = c->broker_id;
-        o.min_insync_replicas = c->min_insync_replicas;
+        o.min_insync_replicas = server_file_replication(c).min_isr;
         o.unclean_leader_election = c->unclean_leader_election;
         if (c->zookeeper_outage_policy == OUTAGE_SERVE)
                 o.confirmation_ms = c->zookeeper_session_timeout_ms * 2 / 3; /* as long as the lease */
@@ -246,6 +247,11 @@ static int new_zookeeper(struct server *s)
                        ?: mirror_new(s->zk, s->config->broker_id, s->loaded_backup.znodes, &s->mirror);
 }
 
+static bool is_given(const struct broker_config *c, const char *key)
+{
+        return broker_config_is_given(c, broker_config_row(key));
+}
+
 static int start_controller(struct server *s)
 {
         const struct broker_config *c = s->config;
@@ -255,14 +261,17 @@ static int start_controller(struct server *s)
                 .mirror = s->mirror,
                 .inter_broker_listener = broker_config_inter_broker(c)->name,
                 .default_num_partitions = c->num_partitions,
-                .default_replication_factor = (int16_t)c->default_replication_factor,
-                .default_min_insync_replicas = c->min_insync_replicas,
+                .default_replication_factor =
+                        (int16_t)(is_given(c, "default.replication.factor") ? c->default_replication_factor
+                                                                            : REPLICATION_UNSET),
+                .default_min_insync_replicas = server_file_replication(c).min_isr,
                 .unclean_leader_election = c->unclean_leader_election,
                 .auto_leader_rebalance = c->auto_leader_rebalance,
                 .no_leadership_return = !c->leadership_return,
                 .leader_imbalance_check_ms = c->leader_imbalance_check_s * 1000,
                 .leader_imbalance_percentage = c->leader_imbalance_percentage,
                 .delete_topic_disabled = !c->delete_topic_enable,
+                .delete_topic_unset = !is_given(c, "delete.topic.enable"),
                 .slot_lease_ms = c->drain_slot_lease_ms,
                 .slot_settle_ms = c->drain_slot_settle_ms,
                 .slot_leaders_wait_ms = c->drain_slot_leaders_wait_ms,

@@ -10,6 +10,7 @@
 #include <systemd/sd-daemon.h>
 
 #include "base/slog.h"
+#include "server/remembering.h"
 #include "txn/orphans.h"
 
 #define DEREGISTER_TIMEOUT_MS 1000
@@ -144,6 +145,8 @@ static void free_modules(struct server *s)
         s->controller = controller_free(s->controller);
         for (int i = 0; i < s->n_net_loops; i++)
                 s->net_loops[i] = loop_free(s->net_loops[i]);
+        s->remembering = remembering_free(s->remembering);
+        znode_config_done(&s->remembered);
         s->settings = subscription_free(s->settings);
         for (int i = 0; i < N_INTERNAL_TOPICS; i++)
                 s->coordinator_topics[i] = coordinator_topic_free(s->coordinator_topics[i]);

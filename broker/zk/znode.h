@@ -44,6 +44,9 @@ void znode_path_state(const char *topic, int32_t partition, char out[ZNODE_PATH_
 void znode_path_delete_topic(const char *topic, char out[ZNODE_PATH_SIZE]); /* /admin/delete_topics/T */
 void znode_path_topic_config(const char *topic, char out[ZNODE_PATH_SIZE]); /* /config/topics/T */
 #define ZNODE_DEFAULT_ENTITY "<default>"
+/* What the cluster remembers of its brokers' files. Kafka and release 0.8 take it for another broker's. */
+#define ZNODE_REMEMBERED_ENTITY "-1"
+#define ZNODE_REMEMBERED        ZNODE_CONFIG_BROKERS "/" ZNODE_REMEMBERED_ENTITY
 /* /config/brokers/N; @name is N in decimal or ZNODE_DEFAULT_ENTITY. */
 void znode_path_broker_config(const char *name, char out[ZNODE_PATH_SIZE]);
 
@@ -104,6 +107,7 @@ struct znode_topic {
         struct uuid id;                      /* zero: none (versions 1, 2) */
         struct znode_assignment *partitions; /* ascending by number, no duplicates */
         size_t n_partitions;
+        bool grows; /* it has fewer replicas than the default only because the cluster had too few brokers */
 };
 int znode_topic_encode(const struct znode_topic *t, struct buf *out) must_check;
 int znode_topic_decode(const char *s, size_t len, struct znode_topic *ret) must_check;

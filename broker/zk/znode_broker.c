@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "base/replication_core.h"
 #include "zk/znode.h"
 #include "zk/znode_json.h"
 
@@ -114,6 +115,8 @@ int znode_broker_encode(const struct znode_broker *b, struct buf *out)
                 r = put_optional(out, "release", STEPDOWN_VERSION);
         if (r >= 0 && b->min_insync_replicas > 0)
                 r = buf_printf(out, ",\"min_insync_replicas\":%d", (int)b->min_insync_replicas);
+        if (r >= 0 && b->min_insync_replicas == REPLICATION_UNSET)
+                r = buf_append_str(out, "," ZNODE_MIN_ISR_UNSET);
         if (r >= 0 && b->first_epoch > 0)
                 r = buf_printf(out, ",\"first_epoch\":%lld,\"abandoned_epoch\":%lld",
                                (long long)b->first_epoch, (long long)b->abandoned_epoch);
@@ -240,6 +243,8 @@ static int decode_into(const json_t *j, struct znode_broker *b)
                 return r;
         if (znode_int32(json_object_get(j, "min_insync_replicas"), 1, INT32_MAX, &b->min_insync_replicas) < 0)
                 b->min_insync_replicas = 0;
+        if (json_is_true(json_object_get(j, "min_insync_unset")))
+                b->min_insync_replicas = REPLICATION_UNSET;
         if (znode_int64(json_object_get(j, "first_epoch"), 1, INT64_MAX, &b->first_epoch) < 0 ||
             znode_int64(json_object_get(j, "abandoned_epoch"), 0, INT64_MAX, &b->abandoned_epoch) < 0)
                 b->first_epoch = b->abandoned_epoch = 0;

@@ -20,3 +20,6 @@ int znode_ids(const json_t *j, int32_t **ret, size_t *ret_n) must_check;
 /* Writers. */
 int znode_put_string(struct buf *out, const char *s) must_check; /* quoted and escaped */
 int znode_put_ids(struct buf *out, const int32_t *ids, size_t n) must_check;
+
+/* The members that stand for REPLICATION_UNSET. Release 0.8 reads only the first, which is a lower bound. */
+#define ZNODE_MIN_ISR_UNSET "\"min_insync_replicas\":1,\"min_insync_unset\":true"

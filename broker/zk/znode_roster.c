@@ -5,6 +5,7 @@
 
 #include "base/json_get.h"
 #include "base/properties.h"
+#include "base/replication_core.h"
 #include "zk/znode.h"
 #include "zk/znode_json.h"
 
@@ -16,10 +17,13 @@ static const char *const presence_names[N_PRESENCES] = {
 
 int znode_roster_encode(const struct znode_roster *z, int64_t written_ms, struct buf *out)
 {
-        int r = buf_printf(out,
-                           "{\"version\":1,\"controller_epoch\":%d,\"min_insync_replicas\":%d,\"brokers\":[",
-                           z->controller_epoch, z->min_isr);
+        int r = buf_printf(out, "{\"version\":1,\"controller_epoch\":%d,", z->controller_epoch);
 
+        if (r == 0)
+                r = z->min_isr == REPLICATION_UNSET
+                            ? buf_append_str(out, ZNODE_MIN_ISR_UNSET)
+                            : buf_printf(out, "\"min_insync_replicas\":%d", z->min_isr);
+        r = r ?: buf_append_str(out, ",\"brokers\":[");
         for (int32_t i = 0; r == 0 && i < z->roster.n; i++) {
                 const struct roster_entry *e = &z->roster.items[i];
 
@@ -62,6 +66,8 @@ int znode_roster_decode(const char *s, size_t len, int64_t written_ms, struct zn
                 return -EBADMSG;
         r = znode_int32(json_object_get(o, "controller_epoch"), 0, INT32_MAX, &z.controller_epoch)
                     ?: znode_int32(json_object_get(o, "min_insync_replicas"), 1, INT32_MAX, &z.min_isr);
+        if (json_get_flag(o, "min_insync_unset"))
+                z.min_isr = REPLICATION_UNSET;
         for (size_t i = 0; r == 0 && i < json_array_size(brokers); i++)
                 r = decode_entry(json_array_get(brokers, i), written_ms, &z.roster);
         if (r < 0)
@@ -77,4 +83,14 @@ int32_t znode_roster_min_isr(const struct znode_config *config, int32_t fallback
         int64_t value;
 
         return text && properties_int64(text, 1, INT32_MAX, &value) == 0 ? (int32_t)value : fallback;
+}
+
+int32_t znode_roster_factor(const struct znode_config *remembered, int32_t own)
+{
+        const char *text = znode_config_get(remembered, "default.replication.factor");
+        int64_t value;
+
+        return own == REPLICATION_UNSET && text && properties_int64(text, 1, INT16_MAX, &value) == 0
+                       ? (int32_t)value
+                       : own;
 }

@@ -15,7 +15,7 @@
 
 struct znode_roster {
         int32_t controller_epoch;
-        int32_t min_isr;      /* the controller's default for topics */
+        int32_t min_isr;      /* the controller's default for topics, or REPLICATION_UNSET */
         struct roster roster; /* release a decoded one with roster_done() */
 };
 
@@ -25,3 +25,5 @@ int znode_roster_decode(const char *s, size_t len, int64_t written_ms, struct zn
 struct znode_config;
 /* The min.insync.replicas that placement must meet for a topic with @config. */
 int32_t znode_roster_min_isr(const struct znode_config *config, int32_t fallback);
+/* default.replication.factor: @own, or if that is REPLICATION_UNSET, any value in ZNODE_REMEMBERED. */
+int32_t znode_roster_factor(const struct znode_config *remembered, int32_t own);

@@ -57,7 +57,7 @@ class Check(Base):
         status, v = self.check(1)
         self.assertEqual((status, v["worst"], v["safe"]), (RISK, "below_min_isr", False))
         risk = v["risks"]["below_min_isr"]
-        strict = sum(p["topic"] in ("safe", "back") for p in self.cluster.partitions())
+        strict = sum(len(p["replicas"]) == 3 for p in self.cluster.partitions())
         self.assertEqual((risk["partitions"], risk["goes_away"]), (strict, {"offline_return": strict}))
         listed = [p for p in risk["list"] if p["topic"] == "safe"]
         self.assertEqual([p["partition"] for p in listed], list(range(6)))

@@ -49,9 +49,10 @@ class OnStepdown(OnCall, ClusterCase):
         path.write_text("security.protocol=\n")
         self.assertIn("protocol is empty", self.cli("topics", "list", "--command-config", path, status=64).stderr)
 
-    def test_deleting_the_offsets_warns(self):
+    def test_deleting_the_offsets_needs_force(self):
         serving_coordinator(self.cluster, "g")
-        self.assertIn("every consumer group", self.cli("topics", "delete", OFFSETS_TOPIC).stderr)
+        self.assertIn("every consumer group", self.cli("topics", "delete", OFFSETS_TOPIC, status=1).stderr)
+        self.cli("topics", "delete", OFFSETS_TOPIC, "--force")
 
 
 @tier("release")

@@ -177,7 +177,7 @@ class Lease(SlotCase):
     config = {**CONFIG, "drain.slot.lease.ms": 10000}
 
     def test_a_holder_that_does_not_come_back_loses_the_slot(self):
-        self.cluster.create_topic("lease", 6, 3)
+        self.cluster.create_topic("lease", 6, 3, min_insync_replicas=1)  # two brokers will be away
         self.cluster.wait_in_sync()
         gone = self.cluster.controller()  # the next one has to know of it, too
         gone.stop()

@@ -156,7 +156,7 @@ class PeerCase(unittest.TestCase):
 
     def delete(self, topic, broker):
         """The controller's own metadata may be a moment behind the ISR that ZooKeeper shows."""
-        args = ("topics", "delete", "--topic", topic, "--bootstrap", broker.address)
+        args = ("topics", "delete", "--topic", topic, "--force", "--bootstrap", broker.address)
         c.wait_for(f"{topic} may be deleted", lambda: self.cluster.client(*args).returncode == 0, 20)
         c.wait_for(f"{topic} is deleted", lambda: self.znode(f"/brokers/topics/{topic}") is None, 20)
 

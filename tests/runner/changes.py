@@ -85,7 +85,7 @@ COVERAGE = {
         unit("api/* fuzz/api_request") + cluster("authorization basics configs groups protocol transactions"),
     "broker/config/*":
         ["docs", *unit("broker/* fuzz/config"),
-         *cluster("duration_units dynamic_defaults server_properties unused_keys")],
+         *cluster("duration_units dynamic_defaults safe_defaults server_properties unused_keys")],
     "broker/server/* broker/main.c":
         unit("broker/* fuzz/settings") + cluster("basics early_clients lifecycle linger sessions unregistered"),
     "sidecar/driver/kafka/stall_* sidecar/driver/kafka/eligible.c sidecar/driver/kafka/slot_repair_* */*exit*_core.*":

@@ -436,7 +436,8 @@ def capture_slot_topic(sample, kafka):
         run(2, "demote", 2, "--undo")
     for node in kafka.brokers:
         node.kill_sidecar()
-    stepdown(kafka[1], "topics", "delete", "--topic", SLOT_TOPIC, "--bootstrap", kafka[1].address)
+    force = ["--force"] if "--force" in stepdown(kafka[1], "topics", "--help") else []  # since release 0.9
+    stepdown(kafka[1], "topics", "delete", "--topic", SLOT_TOPIC, *force, "--bootstrap", kafka[1].address)
     c.wait_for("the topic is deleted", lambda: all((SLOT_TOPIC, 0) not in metadata(node) for node in kafka.brokers))
 
 

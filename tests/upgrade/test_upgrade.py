@@ -1,5 +1,6 @@
 """A loaded cluster of the last release is upgraded one broker at a time, and one broker is rolled back."""
 
+import json
 import os
 import signal
 import sys
@@ -13,12 +14,15 @@ import release
 from controller_history import History
 from harness import ClusterCase
 from loaded_cluster import LoadedCluster
+from secure_cluster import reconfigure
 from transactions import Transactions
 from workloads import Commits, Idle, Stream
 from zk_client import ZooKeeperClient
 
 
 class RollingUpgrade(ClusterCase):
+    config = ClusterCase.config | {"log.retention.ms": -1}
+
     @classmethod
     def cluster_class(cls, directory):
         class ReleasedBroker(c.Broker):
@@ -94,6 +98,12 @@ class RollingUpgrade(ClusterCase):
         self.loaded.expect_healthy()
         self.check_drain_records()
 
+    def retention(self, broker):
+        r = self.cluster.client("configs", "describe", "--broker", broker.id, "--all", "--json",
+                                "--bootstrap", broker.address)
+        rows = json.loads(r.stdout or "{}").get("configs", ())
+        return next((row["value"] for row in rows if row["key"] == "log.retention.ms"), None)
+
     def crash(self, broker):
         broker.kill(missed=True)
         self.loaded.expect_progress()
@@ -105,8 +115,10 @@ class RollingUpgrade(ClusterCase):
         last = self.cluster.controller()
         first, second = (b for b in self.cluster.brokers if b is not last)
 
-        # An old controller manages a new broker.
+        # An old controller manages a new broker, whose file has lost a key that only the old brokers know.
+        reconfigure(first, {"log.retention.ms": None})
         self.restart(first, new, controller=old)
+        c.wait_for("it keeps the cluster's retention", lambda: self.retention(first) == "-1")
         self.restart(first, new, controller=old)
         self.crash(first)
 

@@ -101,7 +101,7 @@ bool drain_isr_suffices(const struct ctx_partition *p)
                 if (s->behind || s->has_waited || s->broker->voice == VOICE_SILENT ||
                     health_is_sick(s->broker->health.state))
                         return false;
-        return p->n_isr >= p->topic->min_isr;
+        return p->n_isr >= ctx_wanted_isr(p);
 }
 
 bool drain_quiet(const struct controller *c, const struct ctx_broker *b, size_t i)
@@ -121,7 +121,7 @@ void drain_view(const struct controller *c, const struct ctx_broker *b, size_t i
         *ret = (struct drain_partition){
                 .broker_id = b->id,
                 .factor = p->n_slots,
-                .min_isr = p->topic->min_isr,
+                .min_isr = ctx_wanted_isr(p),
                 .busy = writer_busy_with(c, p) || p->move.state != MOVE_NONE,
                 .successor_is_cut_off = p->move.cut_off,
                 .successor_lags = p->move.state != MOVE_NONE &&
@@ -201,7 +201,7 @@ static bool is_needed(const struct controller *c, const struct ctx_broker *b, si
         struct drain_partition view;
         struct drain_verdict v;
 
-        if (p->topic->min_isr <= 1)
+        if (ctx_wanted_isr(p) <= 1)
                 return false;
         drain_view(c, b, i, true, replicas, &view);
         drain_partition_judge(&view, &v);

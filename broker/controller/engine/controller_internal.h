@@ -154,6 +154,7 @@ struct controller {
         struct dir_events dir_events;
         struct reported health;
         struct subscription *settings;
+        int32_t default_factor;               /* of the file, or else remembered, or else REPLICATION_UNSET */
         struct replication_settings defaults; /* of topics, on this broker */
         struct shutdown shutdown;             /* announced in every UpdateMetadata */
         struct map *topic_watches;            /* topic name -> watched; of any term */

@@ -1,7 +1,9 @@
 /* What elections and drains need of a topic's settings: min.insync.replicas (D4) and
  * unclean.leader.election.enable. The controller subscribes to all topics while it is in office. */
+#include "base/properties.h"
 #include "base/slog.h"
 #include "controller/engine/controller_internal.h"
+#include "zk/znode_roster.h"
 
 static bool is_in_office(const struct controller *c)
 {
@@ -55,8 +57,13 @@ static bool on_defaults(const struct settings_view *v, void *userdata)
 {
         struct controller *c = userdata;
         const struct replication_settings before = c->defaults;
+        const char *deletes = znode_config_get(&v->remembered.config, "delete.topic.enable");
+        bool is_enabled;
 
         c->defaults = replication_defaults(file_settings(c), v);
+        c->default_factor = znode_roster_factor(&v->remembered.config, c->o.default_replication_factor);
+        if (c->o.delete_topic_unset && deletes && properties_bool(deletes, &is_enabled) == 0)
+                c->o.delete_topic_disabled = !is_enabled;
         return !replication_settings_equal(before, c->defaults);
 }
 
@@ -72,6 +79,7 @@ int topic_settings_init(struct controller *c)
         const struct subscription_ops ops = {on_defaults, on_topic, on_broker_named, c};
 
         c->defaults = file_settings(c);
+        c->default_factor = c->o.default_replication_factor;
         return c->o.mirror ? subscription_new(c->o.mirror, c->loop, &ops, &c->settings) : 0;
 }
 

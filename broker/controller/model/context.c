@@ -7,6 +7,7 @@
 
 #include "base/compare.h"
 #include "base/replica_assignment.h"
+#include "base/replication_core.h"
 
 int ctx_init(struct ctx *c)
 {
@@ -348,6 +349,7 @@ static struct ctx_topic *topic_new(const char *name, const struct znode_topic *t
         topic->id = t->id;
         topic->n_partitions = n;
         topic->min_isr = 1;
+        topic->grows = t->grows;
         topic->partitions = calloc((size_t)n + 1, sizeof(struct ctx_partition *));
         if (topic->name && topic->partitions)
                 return topic;
@@ -602,12 +604,31 @@ bool ctx_slot_is_sick(const struct ctx_slot *s)
         return s->damaged || s->broker->health.stepped_down;
 }
 
-static int32_t min_isr_applied_by(const struct ctx_broker *b, const struct ctx_topic *t)
+/* The target of a reassignment replaces the origin once it is in sync, as LeaderAndIsr tells the leader. */
+static int32_t count_factor(const struct ctx_partition *p, bool counts_added)
 {
+        int32_t n = 0;
+
+        for (const struct ctx_slot *s = p->slots; s < p->slots + p->n_slots; s++)
+                n += !reassign_is_leaving(p, s) && (counts_added || !s->adding);
+        return n;
+}
+
+int32_t ctx_wanted_isr(const struct ctx_partition *p)
+{
+        return replication_min_isr(p->topic->min_isr, count_factor(p, p->finishing));
+}
+
+static int32_t min_isr_applied_by(const struct ctx_broker *b, const struct ctx_partition *p)
+{
+        const struct ctx_topic *t = p->topic;
+
         /* The leader may then commit alone, so no replica outside the ISR stays eligible. */
         if (t->settings_unknown)
                 return 1;
-        return t->own_min_isr || !b->alive ? t->min_isr : b->info.min_insync_replicas;
+        /* The leader may not have learned yet that the added replicas count. */
+        return replication_min_isr(t->own_min_isr || !b->alive ? t->min_isr : b->info.min_insync_replicas,
+                                   count_factor(p, false));
 }
 
 void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool unclean,
@@ -647,7 +668,7 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         .adding = s->adding,
                         .eligible = s->eligible,
                         .reports = ctx_broker_reports(s->broker),
-                        .min_isr = min_isr_applied_by(s->broker, p->topic),
+                        .min_isr = min_isr_applied_by(s->broker, p),
                         .broker_epoch = s->broker->epoch,
                         .in_sync_epoch = s->in_sync_epoch,
                         .report = p->leader < 0 ? s->report : (struct log_report){0},
@@ -679,7 +700,7 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                 .leader = p->leader,
                 .leader_epoch = p->leader_epoch,
                 .unclean_epoch = p->unclean_epoch,
-                .min_isr = p->topic->min_isr,
+                .min_isr = ctx_wanted_isr(p),
                 .isr = p->isr,
                 .n_isr = p->n_isr,
                 .replicas = replicas,

@@ -110,7 +110,8 @@ struct ctx_topic {
         struct uuid id;
         struct ctx_partition **partitions; /* by number; NULL where a number is not used */
         int32_t n_partitions;              /* highest number + 1 */
-        int32_t min_isr;
+        int32_t min_isr;                   /* as configured; ctx_wanted_isr() has the value for a partition */
+        bool grows;                        /* see struct znode_topic */
         bool own_min_isr;      /* set for the topic; otherwise each leader applies its own default */
         bool unclean;          /* a replica that is out of sync may lead when there is no other */
         bool settings_unknown; /* min_isr is only its last value, or the default */
@@ -272,10 +273,12 @@ bool ctx_partition_online(const struct ctx *c, const struct ctx_partition *p);
 /* Fill an election's input; @replicas has room for ZNODE_MAX_REPLICAS entries and must outlive @ret. */
 void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool unclean,
                         struct election_replica *replicas, struct election_input *ret);
+/* The partition's min.insync.replicas, which may exceed its replicas. */
+int32_t ctx_wanted_isr(const struct ctx_partition *p);
 /* A leader requires no more in-sync replicas than the partition has replicas. */
 static inline int32_t ctx_min_isr(const struct ctx_partition *p)
 {
-        return MIN(p->topic->min_isr, (int32_t)p->n_slots);
+        return MIN(ctx_wanted_isr(p), (int32_t)p->n_slots);
 }
 /* Whether a finishing reassignment removes the replica now. */
 bool reassign_is_leaving(const struct ctx_partition *p, const struct ctx_slot *s);

@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/replication_core.h"
 #include "base/slog.h"
 #include "controller/model/assignment_core.h"
 #include "controller/topics/topic_admin.h"
@@ -91,6 +92,7 @@ int16_t reassign_want(struct controller *c, struct ctx_partition *p, const int32
                 if (!then[i].removing)
                         want[n_want++] = then[i].id;
         free(p->want);
+        p->topic->grows = false; /* the operator has now chosen its replicas */
         p->want_refused = false;
         p->want = want;
         p->n_want = (int32_t)n_want;
@@ -162,7 +164,9 @@ static bool removal_is_safe(struct controller *c, const struct ctx_partition *p)
         }
         /* A target that is smaller than min.insync.replicas is the operator's explicit choice. */
         return !deletes_complete_copy ||
-               n_reliable >= (p->topic->settings_unknown ? n_target : MIN(p->topic->min_isr, n_target));
+               n_reliable >= (p->topic->settings_unknown
+                                      ? n_target
+                                      : MIN(replication_min_isr(p->topic->min_isr, n_target), n_target));
 }
 
 /* An in-sync member of the target that cannot reach @broker, or NULL. */

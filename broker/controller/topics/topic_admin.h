@@ -28,6 +28,7 @@ struct topic_admin {
         struct tool_znode elections_znode, moves_znode;
         struct loop_timer *rebalance;
         struct roster_store roster;
+        int64_t next_growth_ms; /* loop clock */
 };
 
 /* --- topics.c, deletion.c --- */
@@ -61,6 +62,9 @@ void rebalance_start(struct controller *c);
 /* --- partitions.c --- */
 void growths_progress(struct controller *c);
 void growths_forget(struct controller *c);
+
+/* --- replica_growth.c --- */
+void replica_growth_tick(struct controller *c);
 
 /* --- reassign.c, reassign_api.c --- */
 void reassign_on_znode(struct controller *c);

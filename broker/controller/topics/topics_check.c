@@ -4,6 +4,7 @@
 #include <sys/random.h>
 
 #include "base/properties.h"
+#include "base/replication_core.h"
 #include "controller/model/assignment_core.h"
 #include "controller/topics/topics_internal.h"
 #include "wire/error.h"
@@ -127,8 +128,7 @@ static int16_t place(struct controller *c, struct create_item *it, char error[AS
         struct assignment_request r = {
                 .n_partitions =
                         it->in->num_partitions == -1 ? c->o.default_num_partitions : it->in->num_partitions,
-                .replication_factor = it->in->replication_factor == -1 ? c->o.default_replication_factor
-                                                                       : it->in->replication_factor,
+                .replication_factor = it->in->replication_factor,
         };
         const int32_t min_isr = znode_roster_min_isr(
                 &it->config, c->defaults.min_isr_unknown ? INT32_MAX : c->defaults.min_isr);
@@ -142,6 +142,11 @@ static int16_t place(struct controller *c, struct create_item *it, char error[AS
                 return code;
         if (!roster)
                 return KAFKA_UNKNOWN_SERVER_ERROR;
+        if (r.replication_factor == -1) {
+                r.replication_factor = replication_default_factor(c->default_factor, roster->n);
+                it->topic.grows = c->default_factor == REPLICATION_UNSET &&
+                                  r.replication_factor < REPLICATION_SAFE_FACTOR;
+        }
         (void)!getrandom(start, sizeof(start), GRND_NONBLOCK); /* zeroes do as well, if less evenly */
         r.start_index = start[0];
         r.start_shift = start[1];
@@ -313,6 +318,9 @@ static void fill_configs(struct controller *c, struct create_item *it)
 
                 (void)c->ops.setting(CONFIG_SCOPE_TOPIC, i, &s, c->ops.userdata);
                 asked = config_of(it, s.name);
+                if (c->defaults.min_isr == REPLICATION_UNSET && strcmp(s.name, "min.insync.replicas") == 0)
+                        (void)snprintf(s.value, sizeof(s.value), "%d",
+                                       replication_min_isr(REPLICATION_UNSET, out->replication_factor));
                 *k = (struct create_topics_response_config){
                         .name = wire_str(s.name),
                         .value = asked ? asked->value : wire_str(arena_strndup(a, s.value, strlen(s.value))),

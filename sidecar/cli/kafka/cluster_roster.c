@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "base/replication_core.h"
 #include "cli/kafka/placement.h"
 #include "zk/znode_roster.h"
 
@@ -62,4 +63,17 @@ int cluster_roster_read(struct cluster *c, const struct metadata_response *m, co
         if (r == 0)
                 *ret_min_isr = config ? znode_roster_min_isr(config, min_isr) : min_isr;
         return r;
+}
+
+int cluster_roster_default_factor(struct cluster *c, int32_t *ret)
+{
+        cleanup_with(znode_config_done) struct znode_config remembered = {0};
+        struct zk_value v;
+        int r = zk_admin_get(c->zk, ZNODE_REMEMBERED, &c->arena, &v)
+                        ?: znode_config_decode(v.data, v.len, &remembered);
+
+        if (r < 0 && r != -ENOENT && r != -EBADMSG)
+                return r;
+        *ret = znode_roster_factor(&remembered, REPLICATION_UNSET);
+        return 0;
 }

@@ -10,3 +10,5 @@
 int cluster_roster_read(struct cluster *c, const struct metadata_response *m, const char *topic,
                         const struct znode_config *config, struct roster *roster, int32_t *ret_min_isr)
         must_check;
+/* For --zookeeper: the default.replication.factor that the cluster remembers, or REPLICATION_UNSET. */
+int cluster_roster_default_factor(struct cluster *c, int32_t *ret) must_check;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/replication_core.h"
 #include "cli/kafka/cluster.h"
 #include "cli/kafka/config_change.h"
 #include "cli/kafka/cluster_roster.h"
@@ -24,7 +25,7 @@ struct topics_options {
         const char *topic, *assignment;
         struct cli_list config;
         int32_t partitions, replication_factor; /* 0: not given */
-        bool under_replicated, unavailable, if_not_exists, if_exists;
+        bool under_replicated, unavailable, if_not_exists, if_exists, force;
 };
 
 #define AT(m) offsetof(struct topics_options, m)
@@ -41,8 +42,7 @@ static const struct cli_option options[] = {
          1000000},
         {"partition", CLI_REJECTED, .arg = "--partitions"},
         {"replication-factor", CLI_INT32, AT(replication_factor), "N",
-         "create: replication factor (default: the broker's default.replication.factor; with --zookeeper: 1)",
-         1, 32767},
+         "create: replication factor (default: the cluster's default.replication.factor)", 1, 32767},
         {"replica", CLI_REJECTED, .arg = "--replication-factor"},
         {"replica-assignment-list", CLI_STRING, AT(assignment), "1:2,2:3",
          "create: broker IDs of each partition's replicas, the preferred leader first", 0, 0},
@@ -50,6 +50,8 @@ static const struct cli_option options[] = {
         {"if-not-exists", CLI_FLAG, AT(if_not_exists), NULL,
          "create: succeed, and change nothing, if the topic exists", 0, 0},
         {"if-exists", CLI_FLAG, AT(if_exists), NULL, "delete: succeed if the topic does not exist", 0, 0},
+        {"force", CLI_FLAG, AT(force), NULL, "delete: also an internal topic, such as __consumer_offsets", 0,
+         0},
         CLUSTER_OPTIONS(struct topics_options, where),
 };
 
@@ -169,12 +171,9 @@ static int create_by_kafka(struct cluster *c, const struct topics_options *o, co
 static int place(struct cluster *c, const struct topics_options *o, const struct metadata_response *m,
                  struct wanted *w, char error[ASSIGNMENT_TEXT_SIZE])
 {
-        struct assignment_request request = {
-                .n_partitions = o->partitions ? o->partitions : 1,
-                .replication_factor = o->replication_factor ? o->replication_factor : 1,
-        };
+        struct assignment_request request = {.n_partitions = o->partitions ? o->partitions : 1};
         cleanup_with(roster_done) struct roster roster = {0};
-        int32_t min_isr = 1;
+        int32_t min_isr = 1, factor = o->replication_factor;
         int r;
 
         r = cluster_roster_read(c, m, o->topic, &w->config, &roster, &min_isr);
@@ -182,8 +181,15 @@ static int place(struct cluster *c, const struct topics_options *o, const struct
                 return r;
         if (o->assignment)
                 return placement_check(&w->assignment, &roster, error);
+        r = factor > 0 ? 0 : cluster_roster_default_factor(c, &factor);
+        if (r < 0)
+                return r;
+        request.replication_factor = replication_default_factor(factor, roster.n);
         placement_random_start(&request);
-        return placement_make(&c->arena, &roster, &request, min_isr, &w->assignment, error);
+        r = placement_make(&c->arena, &roster, &request, min_isr, &w->assignment, error);
+        w->assignment.grows =
+                factor == REPLICATION_UNSET && request.replication_factor < REPLICATION_SAFE_FACTOR;
+        return r;
 }
 
 /* Only names with one of these characters can collide with others, so that only they need to know all topics.
@@ -277,7 +283,8 @@ static bool explain_pending_deletion(struct cluster *c, const struct topic_chang
         return offline[0];
 }
 
-static void warn_of_internal_topic(const char *topic)
+/* NULL: it is no internal topic. */
+static const char *loss_of_internal_topic(const char *topic)
 {
         static const char *const losses[][2] = {
                 {OFFSETS_TOPIC, "the committed offsets of every consumer group"},
@@ -288,8 +295,8 @@ static void warn_of_internal_topic(const char *topic)
 
         for (size_t i = 0; i < ARRAY_SIZE(losses); i++)
                 if (strcmp(topic, losses[i][0]) == 0)
-                        (void)fprintf(stderr, "stepdown topics: warning: deleting %s deletes %s\n", topic,
-                                      losses[i][1]);
+                        return losses[i][1];
+        return NULL;
 }
 
 static int delete_by_kafka(struct cluster *c, const struct topics_options *o)
@@ -380,6 +387,11 @@ static int act(const struct cli_verb *self, const char *action, struct topics_op
         if ((o->if_not_exists && !creates) || (o->if_exists && (lists || creates)))
                 return cli_usage(self,
                                  "--if-not-exists applies only to create, and --if-exists only to delete");
+        if (o->force && (lists || creates))
+                return cli_usage(self, "--force applies only to delete");
+        if (!lists && !creates && !o->force && loss_of_internal_topic(o->topic))
+                return cli_fail(CLI_FAILED, self->name, "deleting %s deletes %s; add --force to do that",
+                                o->topic, loss_of_internal_topic(o->topic));
         status = cluster_open(&c, self->name, &o->where);
         if (status != CLI_OK)
                 return status;
@@ -387,7 +399,6 @@ static int act(const struct cli_verb *self, const char *action, struct topics_op
                 return list(&c, o, action[0] == 'd');
         if (creates)
                 return create(&c, o);
-        warn_of_internal_topic(o->topic);
         return c.zk ? delete_by_zookeeper(&c, o) : delete_by_kafka(&c, o);
 }
 

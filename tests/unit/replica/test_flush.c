@@ -1,5 +1,6 @@
 /* Topics that ask for syncs, on broker 1 of {1, 2, 3}. Linked with --wrap=fdatasync, mkdir, pread64 and
  * pwrite64: a disk that takes its time, has no room, or fails. */
+#include "base/replication_core.h"
 #include "log/log_compaction.h"
 #include "replica/partition_internal.h"
 #include "replica_testing.h"
@@ -142,6 +143,32 @@ static void nothing_is_acknowledged_before_it_is_synced(void **state)
         assert_int_equal(produced(&one)->error_code, KAFKA_NONE);
         assert_int_equal(produced(&all)->error_code, KAFKA_NONE);
         outcome_done(&one);
+        outcome_done(&all);
+}
+
+static void the_lone_leader_of_two_replicas_syncs_before_it_acknowledges(void **state)
+{
+        static const int32_t replicas[] = {1, 2};
+        const struct lai alone = {
+                .leader = 1, .epoch = 5, .replicas = replicas, .n_replicas = 2, .isr = replicas, .n_isr = 1};
+        struct node *n = *state;
+        const struct replica_topic_config unset = {.replication.min_isr = REPLICATION_UNSET,
+                                                   .log = &n->options.log_defaults};
+        struct outcome all;
+        int n_syncs;
+
+        assert_int_equal(replica_manager_set_topic_config(n->rm, TOPIC, &unset), 0);
+        assert_int_equal(lai(n, &alone), KAFKA_NONE);
+        hold(true);
+        n_syncs = disk.n_begun;
+        outcome_init(&all);
+        produce(n, -1, 60000, &all);
+        assert_false(outcome_arrived(&all));
+        await_sync_number(n_syncs + 1);
+        assert_false(outcome_arrived(&all));
+        hold(false);
+        outcome_await(&all);
+        assert_int_equal(produced(&all)->error_code, KAFKA_NONE);
         outcome_done(&all);
 }
 
@@ -474,6 +501,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
                 T(nothing_is_acknowledged_before_it_is_synced),
+                T(the_lone_leader_of_two_replicas_syncs_before_it_acknowledges),
                 T(our_own_disk_is_waited_for_whatever_the_timeout),
                 T(what_comes_during_a_sync_shares_the_next),
                 T(who_waits_hears_of_a_disk_that_fails),

@@ -1,0 +1,28 @@
+/* The broker-wide settings that the cluster remembers, so that a file which lacks one weakens nothing. Pure.
+ *
+ * They are stored as text in ZNODE_REMEMBERED, in the format of a broker's dynamic settings. A broker's file
+ * overrides them, and a dynamic setting overrides both and is never remembered. So each broker applies its
+ * own explicit value, and a broker without one applies that of the broker that started last with one. */
+#pragma once
+
+#include "config/config.h"
+#include "wire/describe_configs.h"
+#include "zk/znode.h"
+
+/* The keys, which are those of config.c, without their synonyms. NULL after the last. */
+const char *remembered_key(size_t i);
+/* The value of @key that applies because the file lacks it, or NULL. It is borrowed from @stored. */
+const char *remembered_value(const struct broker_config *file, const struct znode_config *stored,
+                             const char *key);
+/* The same for a key whose values are whole numbers, with the file's value or default in place of NULL. */
+int64_t remembered_number(const struct broker_config *file, const struct znode_config *stored,
+                          const char *key);
+
+/* Puts the file's explicit values into @stored, over existing ones only if @replaces. Returns how many it has
+ * changed, or -ENOMEM. */
+int remembered_take_file(struct znode_config *stored, const struct broker_config *file, bool replaces)
+        must_check;
+/* Puts the explicit values of another broker's file into @stored, from its response with synonyms. Of two
+ * numbers, the one that keeps more stays. -ENOMEM. */
+int remembered_take_peer(struct znode_config *stored, const struct describe_configs_response_result *peer)
+        must_check;
