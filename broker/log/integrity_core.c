@@ -12,6 +12,14 @@ void epoch_history_add(struct epoch_history *h, int64_t broker_epoch)
         h->epochs[0] = broker_epoch;
 }
 
+bool epoch_history_has(const struct epoch_history *h, int64_t broker_epoch)
+{
+        for (int i = 0; i < h->n; i++)
+                if (h->epochs[i] == broker_epoch)
+                        return true;
+        return false;
+}
+
 void log_continuity_extend(struct log_continuity *c)
 {
         if (c->epochs < EPOCH_HISTORY_MAX)

@@ -32,6 +32,7 @@ struct managed_dir {
         bool written[N_CHECKPOINTS]; /* there is a file that names some partitions */
         struct map *saved;           /* while loading: struct saved_offsets by "<topic>-<partition>" */
         struct epoch_history history;
+        int64_t complete_since; /* see log_manager_inventory.c; 0: the next broker epoch */
         struct log_space space;
         struct dir_readers *readers;
         struct disk_queue *writer;

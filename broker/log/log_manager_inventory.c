@@ -7,7 +7,10 @@
  * inventory is no error: the logs are then unverified, as after a crash.
  *
  * Each registration replaces it with one that has "running":true and no logs. Its broker epochs count without
- * the marker, and tell a directory whose broker has crashed from a restored snapshot. */
+ * the marker, and tell a directory whose broker has crashed from a restored snapshot.
+ *
+ * Both kinds also have "dirs", the number of log directories, and "complete_since", the first broker epoch
+ * since which the broker has had all of them, and has found every log that had committed records. */
 #include "log/log_manager_internal.h"
 
 #include <errno.h>
@@ -61,6 +64,18 @@ static void verify_log(struct managed_log *l, json_t *entry)
         find_holes(l, shrank);
 }
 
+static bool lacks_checkpointed_log(const struct log_manager *m, const struct managed_dir *d)
+{
+        size_t cursor = 0, len;
+        const void *name;
+        void *saved;
+
+        while (d->saved && map_next(d->saved, &cursor, &name, &len, &saved))
+                if (((struct saved_offsets *)saved)->at[CHECKPOINT_HW] > 0 && !map_get(m->logs, name, len))
+                        return true;
+        return false;
+}
+
 void manager_read_inventory(struct log_manager *m, struct managed_dir *d)
 {
         cleanup_with(json_decrefp) json_t *inventory = NULL;
@@ -81,6 +96,9 @@ void manager_read_inventory(struct log_manager *m, struct managed_dir *d)
                 epochs = logs = NULL; /* it vouches for no log */
         if (json_is_true(json_object_get(inventory, "verifying")))
                 log_manager_set_verifying(m, true);
+        if (json_integer_value(json_object_get(inventory, "dirs")) == (json_int_t)m->n_dirs &&
+            !lacks_checkpointed_log(m, d))
+                d->complete_since = json_integer_value(json_object_get(inventory, "complete_since"));
         for (size_t i = json_array_size(epochs); i > 0; i--)
                 epoch_history_add(&d->history, json_integer_value(json_array_get(epochs, i - 1)));
         while (d->clean && map_next(m->logs, &cursor, NULL, NULL, &value)) {
@@ -136,7 +154,8 @@ static int write_inventory(const struct log_manager *m, const struct managed_dir
         for (int i = 0; r == 0 && i < d->history.n; i++)
                 r = buf_printf(&text, "%s%" PRId64, i > 0 ? "," : "", d->history.epochs[i]);
         if (r == 0)
-                r = buf_printf(&text, "],%s\"logs\":{", is_running ? "\"running\":true," : "");
+                r = buf_printf(&text, "],\"dirs\":%zu,\"complete_since\":%" PRId64 ",%s\"logs\":{", m->n_dirs,
+                               d->complete_since, is_running ? "\"running\":true," : "");
         if (r == 0 && !is_running)
                 r = put_logs(m, d, &text);
         if (r == 0)
@@ -178,8 +197,10 @@ void log_manager_add_broker_epoch(struct log_manager *m, int64_t broker_epoch)
         size_t cursor = 0;
         void *value;
 
-        for (size_t i = 0; i < m->n_dirs; i++)
+        for (size_t i = 0; i < m->n_dirs; i++) {
                 epoch_history_add(&m->dirs[i].history, broker_epoch);
+                m->dirs[i].complete_since = m->dirs[i].complete_since ?: broker_epoch;
+        }
         while (map_next(m->logs, &cursor, NULL, NULL, &value)) {
                 struct managed_log *l = value;
 
@@ -187,6 +208,14 @@ void log_manager_add_broker_epoch(struct log_manager *m, int64_t broker_epoch)
                 atomic_store(&l->log->refilled_offset, -1);
                 log_continuity_extend(&l->continuity);
         }
+}
+
+bool log_manager_is_complete_since(const struct log_manager *m, int64_t broker_epoch)
+{
+        for (const struct managed_dir *d = m->dirs; d < m->dirs + m->n_dirs; d++)
+                if (d->complete_since > broker_epoch || !epoch_history_has(&d->history, broker_epoch))
+                        return false;
+        return true;
 }
 
 void log_manager_distrust_all(struct log_manager *m)

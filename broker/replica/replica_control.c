@@ -256,6 +256,9 @@ static bool report_missing_log(struct replica_manager *m, const struct order *o)
         if (!o->state->report_log || o->assignment.leader >= 0 || o->is_new || !topic_name_valid(o->topic) ||
             log_manager_lost_logs(m->logs))
                 return false;
+        /* No volume is missing, so the broker has crashed before it could create the log. */
+        if (log_manager_is_complete_since(m->logs, o->state->in_sync_epoch))
+                return false;
         memcpy(name, o->topic.data, (size_t)o->topic.len);
         name[o->topic.len] = '\0';
         if (log_manager_get(m->logs, name, o->index, false, &log) != -ENOENT)

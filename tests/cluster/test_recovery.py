@@ -188,6 +188,17 @@ class MissingVolumes(RecoveryCase):
 
 
 class LostDisk(RecoveryCase):
+    def test_logs_that_a_crash_kept_from_being_created_are_not_awaited(self):
+        self.place("unborn", [[3, 2, 1]], 2)
+        logs = [self.data(i) / "unborn-0" for i in (1, 2, 3)]
+        c.wait_for("the logs exist", lambda: all(log.exists() for log in logs))
+        self.crash(1, 2, 3)
+        for log in logs:
+            shutil.rmtree(log)
+        self.start_stopped()
+        self.topic, self.written = "unborn", []
+        self.assert_complete()
+
     def test_a_single_replica_recovers_from_a_crash_but_from_a_new_disk_only_on_request(self):
         self.place("unused", [[3]], 1)
         self.new_topic(replicas=[3])

@@ -616,6 +616,36 @@ static void a_crash_is_told_from_a_restored_snapshot(void **state)
         }
 }
 
+static void a_broker_knows_since_when_it_has_had_all_its_logs(void **state)
+{
+        static const struct {
+                int n_dirs;
+                const char *removed;
+                bool is_complete;
+        } runs[] = {{2, NULL, true},  {1, NULL, false}, {1, NULL, true},
+                    {2, NULL, false}, {2, "d1", false}, {2, "d0/t-0", false}};
+        struct log_manager *m = open_manager(state, 2);
+        int64_t epoch = 10;
+
+        log_manager_add_broker_epoch(m, epoch);
+        append_many(get(m, "t", 0), 100, (struct made){0}, 1);
+        assert_int_equal(log_manager_write_hw_checkpoint(m, &(struct log_hw){"t", 0, 100}, 1), 0);
+        assert_int_equal(log_manager_close_clean(m), 0);
+        for (size_t i = 0; i < ARRAY_SIZE(runs); i++) {
+                char away[4096];
+
+                (void)snprintf(away, sizeof(away), "%s%zu", tmpdir_path(state, "away"), i);
+                if (runs[i].removed)
+                        assert_int_equal(rename(tmpdir_path(state, runs[i].removed), away), 0);
+                m = open_manager(state, runs[i].n_dirs);
+                log_manager_add_broker_epoch(m, ++epoch);
+                log_manager_store_broker_epochs(m);
+                assert_int_equal(log_manager_is_complete_since(m, epoch - 1), runs[i].is_complete);
+                assert_true(log_manager_is_complete_since(m, epoch));
+                log_manager_free(m);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -648,6 +678,7 @@ int main(void)
                 T(each_visits_every_log_once),
 #undef T
                 cmocka_unit_test(a_crash_is_told_from_a_restored_snapshot),
+                cmocka_unit_test(a_broker_knows_since_when_it_has_had_all_its_logs),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
