@@ -18,7 +18,6 @@
 #include "wire/error.h"
 
 struct batch {
-        struct controller *c;
         size_t n, n_ops, bytes;
         struct writer_plan plans[WRITER_MAX_PARTITIONS];
 };
@@ -528,7 +527,7 @@ static void pump_writes(struct controller *c)
         while (w->multis < WRITER_MAX_MULTIS &&
                (w->urgent.count || (w->normal.count && writer_pace_open(c)))) {
                 bool all = writer_pace_open(c);
-                struct batch *b = calloc(1, sizeof(*b));
+                struct batch *b = malloc(sizeof(*b)); /* it is large, and plan() fills what is used */
                 size_t polled = w->polled;
                 int r;
 
@@ -536,6 +535,7 @@ static void pump_writes(struct controller *c)
                         writer_retry_later(c);
                         return;
                 }
+                b->n = b->n_ops = b->bytes = 0;
                 while (take(c, &w->urgent, b) ||
                        (all && b->n + (w->polled - polled) < WRITER_PACED_PARTITIONS &&
                         take(c, &w->normal, b)))
