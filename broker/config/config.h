@@ -101,6 +101,7 @@ struct broker_config {
         int64_t log_flush_scheduler_interval_ms;
         char *log_dir;
 
+        const char *retention_synonym;      /* the key that stands in for log.retention.ms; NULL: none does */
         bool given[BROKER_CONFIG_ROWS_MAX]; /* by row */
 };
 

@@ -40,10 +40,14 @@ static int take_synonyms(struct broker_config *c)
 {
         const int64_t minute_ms = 60000, hour_ms = 60 * minute_ms;
 
-        if (decides(c, "log.retention.minutes", "log.retention.ms"))
+        if (decides(c, "log.retention.minutes", "log.retention.ms")) {
                 c->log_retention_ms = c->log_retention_minutes * minute_ms;
-        if (decides(c, "log.retention.hours", "log.retention.ms"))
+                c->retention_synonym = "log.retention.minutes";
+        }
+        if (decides(c, "log.retention.hours", "log.retention.ms")) {
                 c->log_retention_ms = c->log_retention_hours * hour_ms;
+                c->retention_synonym = "log.retention.hours";
+        }
         if (decides(c, "log.roll.hours", "log.roll.ms"))
                 c->log_roll_ms = c->log_roll_hours * hour_ms;
         if (decides(c, "log.roll.jitter.hours", "log.roll.jitter.ms"))

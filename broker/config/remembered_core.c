@@ -9,8 +9,9 @@
 #include "base/properties.h"
 
 #define TEXT_SIZE 256
+#define RETENTION "log.retention.ms"
 
-/* Among the numbers, a higher one keeps more records or copies, and a negative one keeps all. */
+/* Of a retention or a number of copies, a higher value keeps more, and a negative one keeps all. */
 static const char *const keys[] = {
         "default.replication.factor",
         "delete.topic.enable",
@@ -18,8 +19,10 @@ static const char *const keys[] = {
         "log.cleaner.max.compaction.lag.ms",
         "log.cleaner.min.compaction.lag.ms",
         "log.cleanup.policy",
+        "log.flush.interval.messages",
+        "log.flush.interval.ms",
         "log.retention.bytes",
-        "log.retention.ms",
+        RETENTION,
         "min.insync.replicas",
         "offsets.retention.minutes",
         "offsets.topic.replication.factor",
@@ -46,11 +49,42 @@ static const char *find_key(struct wire_str name)
         return NULL;
 }
 
+static bool keeps_more(const char *value, const char *other)
+{
+        int64_t a, b;
+
+        if (properties_int64(value, INT64_MIN, INT64_MAX, &a) < 0 ||
+            properties_int64(other, INT64_MIN, INT64_MAX, &b) < 0)
+                return false;
+        return b >= 0 && (a < 0 || a > b);
+}
+
+/* A file with two keys for the retention has lost the one that counted. The other is no new decision. */
+static bool has_uncovered_synonym(const struct broker_config *file, const struct znode_config *stored)
+{
+        const char *before =
+                file->retention_synonym ? znode_config_get(stored, file->retention_synonym) : NULL;
+        const char *kept = znode_config_get(stored, RETENTION);
+        char synonym[TEXT_SIZE], own[TEXT_SIZE];
+
+        if (!before || !kept)
+                return false;
+        (void)config_row_text(broker_config_row(file->retention_synonym), file, synonym, sizeof(synonym));
+        (void)config_row_text(broker_config_row(RETENTION), file, own, sizeof(own));
+        return strcmp(before, synonym) == 0 && keeps_more(kept, own);
+}
+
+static bool is_explicit(const struct broker_config *file, const struct znode_config *stored, const char *key)
+{
+        return broker_config_is_given(file, broker_config_row(key)) &&
+               (strcmp(key, RETENTION) != 0 || !has_uncovered_synonym(file, stored));
+}
+
 const char *remembered_value(const struct broker_config *file, const struct znode_config *stored,
                              const char *key)
 {
         /* A later release may remember more keys than this one can apply. */
-        if (!find_key(wire_str(key)) || broker_config_is_given(file, broker_config_row(key)))
+        if (!find_key(wire_str(key)) || is_explicit(file, stored, key))
                 return NULL;
         return znode_config_get(stored, key);
 }
@@ -93,16 +127,18 @@ int remembered_take_file(struct znode_config *stored, const struct broker_config
 {
         int n_changed = 0;
 
-        for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
-                const struct config_row *row = broker_config_row(keys[i]);
-                const char *old = znode_config_get(stored, keys[i]);
+        /* The synonyms come last, because their old values tell whether the retention is explicit. */
+        for (size_t i = 0; i < ARRAY_SIZE(keys) + ARRAY_SIZE(synonyms); i++) {
+                const char *key = i < ARRAY_SIZE(keys) ? keys[i] : synonyms[i - ARRAY_SIZE(keys)].name;
+                const struct config_row *row = broker_config_row(key);
+                const char *old = znode_config_get(stored, key);
                 char text[TEXT_SIZE];
 
                 assert(row);
                 (void)config_row_text(row, file, text, sizeof(text));
-                if (!broker_config_is_given(file, row) || (old && (!replaces || strcmp(old, text) == 0)))
+                if (!is_explicit(file, stored, key) || (old && (!replaces || strcmp(old, text) == 0)))
                         continue;
-                if (put(stored, keys[i], text) < 0)
+                if (put(stored, key, text) < 0)
                         return -ENOMEM;
                 n_changed++;
         }
@@ -128,16 +164,6 @@ static bool read_file_value(const struct describe_configs_response_config *c, ch
                 return true;
         }
         return false;
-}
-
-static bool keeps_more(const char *value, const char *other)
-{
-        int64_t a, b;
-
-        if (properties_int64(value, INT64_MIN, INT64_MAX, &a) < 0 ||
-            properties_int64(other, INT64_MIN, INT64_MAX, &b) < 0)
-                return false;
-        return b >= 0 && (a < 0 || a > b);
 }
 
 int remembered_take_peer(struct znode_config *stored, const struct describe_configs_response_result *peer)

@@ -20,6 +20,11 @@ bool epoch_history_has(const struct epoch_history *h, int64_t broker_epoch)
         return false;
 }
 
+bool epoch_history_skips(const struct epoch_history *h, int64_t broker_epoch)
+{
+        return h->n > 0 && h->epochs[h->n - 1] < broker_epoch && !epoch_history_has(h, broker_epoch);
+}
+
 void log_continuity_extend(struct log_continuity *c)
 {
         if (c->epochs < EPOCH_HISTORY_MAX)

@@ -24,6 +24,8 @@ struct log_continuity {
 /* Record a registration. The oldest epoch is dropped when the history is full. */
 void epoch_history_add(struct epoch_history *h, int64_t broker_epoch);
 bool epoch_history_has(const struct epoch_history *h, int64_t broker_epoch);
+/* Whether the broker has run in @broker_epoch on other storage, and on this before that. */
+bool epoch_history_skips(const struct epoch_history *h, int64_t broker_epoch);
 /* Call for each log of the directory after epoch_history_add(). */
 void log_continuity_extend(struct log_continuity *c);
 /* @in_sync_epoch: 0 if the controller does not know it. Never returns LOG_UNREPORTED. */

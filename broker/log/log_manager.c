@@ -374,6 +374,14 @@ enum log_integrity log_manager_integrity(const struct log_manager *m, const char
         return log_integrity_since(&l->dir->history, &continuity, in_sync_epoch);
 }
 
+bool log_manager_is_restored(const struct log_manager *m, const char *topic, int32_t partition,
+                             int64_t in_sync_epoch)
+{
+        const struct managed_log *l = find(m, topic, partition);
+
+        return l && epoch_history_skips(&l->dir->history, in_sync_epoch);
+}
+
 int log_manager_topic_id(const struct log_manager *m, const char *topic, int32_t partition, struct uuid *ret)
 {
         const struct managed_log *l = find(m, topic, partition);

@@ -71,6 +71,9 @@ void log_manager_store_broker_epochs(const struct log_manager *m);
 /* Whether the log still holds everything that it held in the broker epoch @in_sync_epoch (0: unknown). */
 enum log_integrity log_manager_integrity(const struct log_manager *m, const char *topic, int32_t partition,
                                          int64_t in_sync_epoch);
+/* Whether the log's directory is a copy from before that broker epoch, or a new one from after it. */
+bool log_manager_is_restored(const struct log_manager *m, const char *topic, int32_t partition,
+                             int64_t in_sync_epoch);
 /* Whether the broker has had the same directories since @broker_epoch, and has missed no log in them. */
 bool log_manager_is_complete_since(const struct log_manager *m, int64_t broker_epoch);
 /* Report every log as damaged for all earlier broker epochs, so that the controller compares all replicas. */

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 
 #include "base/fs.h"
 #include "base/parse.h"
@@ -197,10 +198,12 @@ int manager_check_meta(struct log_manager *m, struct managed_dir *d, char **ret_
 int manager_take_marker(struct managed_dir *d)
 {
         char path[PATH_MAX];
+        struct stat st;
         int r = manager_path(d, CLEAN_MARKER, NULL, path);
 
         if (r < 0)
                 return r;
+        d->closed_by_kafka = stat(path, &st) == 0 && st.st_size > 0;
         d->clean = unlink(path) == 0;
         if (!d->clean)
                 return errno == ENOENT ? 0 : -errno;

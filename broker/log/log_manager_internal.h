@@ -28,6 +28,7 @@ struct managed_dir {
         atomic_bool failed;          /* serves nothing more; set once */
         bool full;                   /* the log that is being made has found no room there */
         bool clean;                  /* the marker was there */
+        bool closed_by_kafka;        /* and was not empty */
         bool meta_stale;             /* meta.properties has to be written */
         bool written[N_CHECKPOINTS]; /* there is a file that names some partitions */
         struct map *saved;           /* while loading: struct saved_offsets by "<topic>-<partition>" */

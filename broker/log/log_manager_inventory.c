@@ -24,8 +24,9 @@
 #include "log/log_damage.h"
 #include "log/partition_log_internal.h"
 
-#define INVENTORY_FILE    ".stepdown_inventory"
-#define INVENTORY_VERSION 1
+#define INVENTORY_FILE     ".stepdown_inventory"
+#define INVENTORY_VERSION  1
+#define EPOCH_OF_NO_BROKER 1 /* earlier than any registration */
 
 /* A failure leaves the search to the background verification. */
 static void find_holes(const struct managed_log *l, bool shrank)
@@ -87,7 +88,11 @@ void manager_read_inventory(struct log_manager *m, struct managed_dir *d)
 
         if (manager_path(d, INVENTORY_FILE, NULL, path) < 0)
                 return;
-        inventory = json_load_file(path, 0, NULL);
+        /* Apache Kafka leaves the inventory as it found it, which would make the directory look restored. */
+        inventory = d->closed_by_kafka ? NULL : json_load_file(path, 0, NULL);
+        /* Whatever the broker had in any earlier epoch was on other storage, as with a restored copy. */
+        if (!inventory && d->n_partitions == 0)
+                epoch_history_add(&d->history, EPOCH_OF_NO_BROKER);
         if (!d->clean && !json_is_true(json_object_get(inventory, "running")))
                 return; /* a later process has used the directory without recording its epoch */
         if (json_unpack(inventory, "{s:i, s:o, s:o}", "version", &version, "broker_epochs", &epochs, "logs",

@@ -470,14 +470,14 @@ bool leader_on_send(struct leader *l, int32_t follower_id, int64_t offset)
         return suspect;
 }
 
-int64_t leader_low_watermark(const struct leader *l, int64_t own, int64_t now_ms)
+int64_t leader_low_watermark(const struct leader *l, int64_t own)
 {
         int64_t low = own;
 
         for (int32_t i = 0; i < l->n_replicas; i++) {
                 const struct leader_replica *r = &l->replicas[i];
 
-                if (r->id != l->self && (r->in_isr || now_ms - r->last_fetch_ms <= l->lag_max_ms))
+                if (r->id != l->self && in_maximal_isr(r))
                         low = MIN(low, r->log_start);
         }
         return low;

@@ -132,9 +132,9 @@ void leader_on_isr_result(struct leader *l, const struct leader_isr_result *a, s
 
 void leader_set_min_isr(struct leader *l, int32_t min_isr, int64_t now_ms, struct leader_effects *ret);
 
-/* Where the logs of all replicas begin, at the latest; ours does at @own. Who is out of the ISR and has not
- * asked for long does not count: it deletes when it is back. */
-int64_t leader_low_watermark(const struct leader *l, int64_t own, int64_t now_ms);
+/* Where the logs of the ISR begin, at the latest; ours does at @own. Any other replica deletes with its next
+ * fetch, which a throttle can delay for long. */
+int64_t leader_low_watermark(const struct leader *l, int64_t own);
 /* The offset that all replicas outside the ISR have reached; INT64_MAX if there are none. One that has not
  * fetched in this leader epoch, or neither for @absence_ms nor for the lag limit, does not count. */
 int64_t leader_shared_offset(const struct leader *l, int64_t absence_ms, int64_t now_ms);

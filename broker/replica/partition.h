@@ -249,8 +249,8 @@ struct partition_log *partition_ref_log(struct partition *p);
 int16_t partition_delete_records(struct partition *p, int64_t offset, uint32_t *ret_term,
                                  int64_t *ret_offset);
 /* Do the logs of all live replicas begin at @offset or later? Or is there an error? */
-bool partition_deleted_state(struct partition *p, uint32_t term, int64_t offset, int64_t now_ms,
-                             int16_t *ret_error, int64_t *ret_low_watermark);
+bool partition_deleted_state(struct partition *p, uint32_t term, int64_t offset, int16_t *ret_error,
+                             int64_t *ret_low_watermark);
 
 /* --- leader: fetch --- */
 enum load_state { LOAD_NONE, LOAD_UNDER_WAY, LOAD_DONE /* and not read yet */ };

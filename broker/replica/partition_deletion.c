@@ -40,8 +40,8 @@ int16_t partition_delete_records(struct partition *p, int64_t offset, uint32_t *
         return error;
 }
 
-bool partition_deleted_state(struct partition *p, uint32_t term, int64_t offset, int64_t now_ms,
-                             int16_t *ret_error, int64_t *ret_low_watermark)
+bool partition_deleted_state(struct partition *p, uint32_t term, int64_t offset, int16_t *ret_error,
+                             int64_t *ret_low_watermark)
 {
         bool lease = partition_lease_valid(p), decided = true;
         int64_t low;
@@ -51,8 +51,10 @@ bool partition_deleted_state(struct partition *p, uint32_t term, int64_t offset,
         if (*ret_error == KAFKA_NONE && p->term != term)
                 *ret_error = KAFKA_NOT_LEADER_OR_FOLLOWER;
         if (*ret_error == KAFKA_NONE) {
-                low = leader_low_watermark(&p->leader, partition_log_stored_start(p->log), now_ms);
-                decided = low >= offset;
+                low = leader_low_watermark(&p->leader, partition_log_stored_start(p->log));
+                /* Below the minimum, a replica outside the ISR may be elected without knowing of this. */
+                decided =
+                        low >= offset && leader_isr_size(&p->leader) >= leader_effective_min_isr(&p->leader);
                 *ret_low_watermark = decided ? low : -1;
         }
         pthread_mutex_unlock(&p->lock);

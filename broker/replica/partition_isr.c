@@ -60,6 +60,7 @@ void partition_isr_result(struct partition *p, const struct leader_isr_result *a
                 leader_on_isr_result(&p->leader, a, &e);
                 p->partition_epoch = p->leader.partition_epoch;
                 partition_take_effects(p, &e, ret);
+                ret->settled = true; /* DeleteRecords waits for the ISR, whatever the high watermark does */
         }
         pthread_mutex_unlock(&p->lock);
 }

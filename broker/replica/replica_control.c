@@ -239,6 +239,8 @@ static void report_log(struct replica_manager *m, struct partition *p, const str
         partition_report_log(p, &o->response->log);
         o->response->log.integrity =
                 (int8_t)log_manager_integrity(m->logs, p->topic, p->index, o->state->in_sync_epoch);
+        o->response->log.is_missing =
+                log_manager_is_restored(m->logs, p->topic, p->index, o->state->in_sync_epoch);
         /* The report omits the records behind a suspect offset, and another replica may have them. */
         if (o->response->log.integrity == LOG_INTACT &&
             o->response->log.end_offset < partition_log_end_offset(p->log))

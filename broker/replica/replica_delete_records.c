@@ -1,10 +1,9 @@
-/* DeleteRecords: the leader's log begins later at once; answered when it and the live followers have stored
+/* DeleteRecords: the leader's log begins later at once; answered when the ISR has stored
  * that. */
 #include "replica/replica_internal.h"
 
 #include <errno.h>
 
-#include "base/clock.h"
 #include "wire/delete_records.h"
 
 struct deletion { /* one partition of the request */
@@ -46,8 +45,8 @@ static bool op_is_satisfied(struct delayed_op *base, const struct purgatory_key 
                 struct deletion *d = &op->deletions[i];
 
                 if (d->pending)
-                        d->pending = !partition_deleted_state(d->p, d->term, d->offset, clock_mono_ms(),
-                                                              &d->out->error_code, &d->out->low_watermark);
+                        d->pending = !partition_deleted_state(d->p, d->term, d->offset, &d->out->error_code,
+                                                              &d->out->low_watermark);
                 all &= !d->pending;
         }
         return all;

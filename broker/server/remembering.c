@@ -19,6 +19,7 @@ struct remembering {
         struct loop_timer *timer;
         struct slog_gate warnings;
         int n_failures;
+        int64_t patient_until_ms; /* for the other brokers; 0: it has not begun to wait */
         bool is_due, is_busy, has_stored;
 
         struct znode_config values; /* of this attempt, as are the rest */
@@ -95,6 +96,16 @@ static void write_values(struct remembering *m)
                 fail(m, "writing " ZNODE_REMEMBERED, -ENOMEM);
 }
 
+/* A broker that is gone for good, or that denies the request, must not keep the disks from being freed. It
+ * gets as long as any restart. */
+static bool is_patient(struct remembering *m)
+{
+        int64_t now_ms = loop_now_ms(m->server->control_loop);
+
+        m->patient_until_ms = m->patient_until_ms ?: now_ms + m->server->config->drain_slot_lease_ms;
+        return now_ms < m->patient_until_ms;
+}
+
 /* A broker that has not responded may be the only one that knows a longer retention. */
 static void end_query(struct remembering *m, int r)
 {
@@ -102,7 +113,7 @@ static void end_query(struct remembering *m, int r)
         m->peer_error = m->peer_error ?: r;
         if (--m->n_waiting > 0)
                 return;
-        if (m->peer_error < 0)
+        if (m->peer_error < 0 && is_patient(m))
                 fail(m, "sending DescribeConfigs to the other brokers", m->peer_error);
         else
                 write_values(m);
@@ -135,6 +146,36 @@ static void query_peer(struct remembering *m, int32_t id)
                 end_query(m, r);
 }
 
+struct presence {
+        const struct metadata_broker *online;
+        int32_t n_online;
+        bool is_any_offline;
+};
+
+static void find_offline_replica(const struct metadata_partition *p, void *userdata)
+{
+        struct presence *s = userdata;
+
+        for (int32_t i = 0; i < p->n_replicas && !s->is_any_offline; i++) {
+                int32_t k = 0;
+
+                while (k < s->n_online && s->online[k].id != p->replicas[i])
+                        k++;
+                s->is_any_offline = k == s->n_online;
+        }
+}
+
+/* After a shutdown, the broker that starts last may be the only one whose file still has a key. */
+static bool awaits_offline_brokers(struct remembering *m, const struct metadata_broker *online, int32_t n)
+{
+        struct server *s = m->server;
+        struct presence presence = {.online = online, .n_online = n};
+
+        metadata_cache_each(s->metadata, find_offline_replica, &presence);
+        return is_patient(m) && (presence.is_any_offline ||
+                                 metadata_cache_is_filling(s->metadata, loop_now_ms(s->control_loop)));
+}
+
 static void query_peers(struct remembering *m)
 {
         struct server *s = m->server;
@@ -145,6 +186,10 @@ static void query_peers(struct remembering *m)
         metadata_cache_get_counts(s->metadata, &counts);
         brokers = calloc((size_t)counts.brokers + 1, sizeof(*brokers));
         n = brokers ? MIN(metadata_cache_brokers(s->metadata, brokers, counts.brokers), counts.brokers) : 0;
+        if (awaits_offline_brokers(m, brokers, n)) {
+                fail(m, "waiting for the brokers that are offline", -EAGAIN);
+                return;
+        }
         m->n_waiting = 1;
         m->peer_error = n > 0 ? 0 : -EAGAIN; /* the controller has not named the brokers yet */
         for (int32_t i = 0; i < n; i++)

@@ -19,5 +19,7 @@ struct log_report {
         int32_t last_epoch; /* leader epoch of the last record; -1: no records */
         int64_t end_offset;
         int64_t high_watermark;
-        bool is_missing; /* with LOG_DAMAGED: the broker has no such log, perhaps for lack of its volume */
+        /* With LOG_DAMAGED: the log that was in sync may be on another volume. The broker has none, or an
+         * older copy. */
+        bool is_missing;
 };

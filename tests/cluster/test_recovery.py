@@ -186,6 +186,20 @@ class MissingVolumes(RecoveryCase):
         self.mount(3)
         self.assert_complete()
 
+    def test_an_older_copy_does_not_lead_in_place_of_the_volume(self):
+        self.new_topic(replicas=[3])
+        self.crash(3)
+        shutil.copytree(self.data(3), self.dir / "copy")
+        self.start(3)
+        self.write()
+        self.crash(3)
+        self.data(3).rename(self.dir / "volume3")
+        (self.dir / "copy").rename(self.data(3))
+        self.start(3)
+        self.wait_state(leader=-1, awaited_brokers=[3], logs_missing=True)
+        self.mount(3)
+        self.assert_complete()
+
 
 class LostDisk(RecoveryCase):
     def test_logs_that_a_crash_kept_from_being_created_are_not_awaited(self):
@@ -211,7 +225,7 @@ class LostDisk(RecoveryCase):
         shutil.rmtree(self.data(3))
         self.start(3)
         self.wait_state(leader=-1, awaited_brokers=[3], logs_missing=True)
-        self.cli("unclean-election", "--topic", self.topic)
+        self.cli("unclean-election", "--all", "--execute")
         self.written = []
         self.assert_complete()
 

@@ -135,6 +135,7 @@ class Growth(DefaultsCase):
         for topic in ("early", "direct", "reassigned"):
             c.wait_for("it has two copies", lambda topic=topic: self.factors(topic, "isr") == {2})
         self.reassign("reassigned", [2])
+        self.reassign("direct", [2, 1])
         c.wait_for("it has moved", lambda: self.factors("reassigned") == {1})
 
         self.add_broker()
@@ -183,6 +184,15 @@ class Omissions(DefaultsCase):
         self.restart(two, {"log.retention.ms": 1})
         c.wait_for("the other broker follows", lambda: self.count_records("old") == 0)
 
+    def test_a_synonym_that_a_lost_key_uncovers_is_no_new_value(self):
+        one = self.cluster[1]
+        self.restart(one, {"log.retention.ms": -1, "log.retention.hours": 168})
+        c.wait_for("both are remembered", lambda: self.remembered().get("log.retention.hours") == "168")
+        self.restart(one, {"log.retention.ms": None})
+        self.assertEqual(self.retention(one), "-1")
+        self.restart(one, {"log.retention.hours": 24})
+        c.wait_for("a new value counts", lambda: self.retention(one) == "86400000")
+
     def test_the_first_broker_to_remember_asks_the_others(self):
         """As after an upgrade: the znode has never existed for broker 1, and only broker 2's file has the key."""
         one = self.cluster[1]
@@ -195,13 +205,45 @@ class Omissions(DefaultsCase):
             one.start()
             c.wait_for("it has the default", lambda: self.retention(one) == "604800000")
             one.stop()
+            self.cluster[2].kill(missed=True)
             zk.delete(REMEMBERED)
         one.start()
+        c.wait_for("it waits", lambda: "waiting for the brokers that are offline" in one.log)
+        self.assertIsNone(self.remembered())
+        self.cluster[2].start()
         c.wait_for("it has the other broker's value", lambda: self.retention(one) == "-1")
+
+
+class Patience(DefaultsCase):
+    brokers = 2
+    config = PATIENT | {"drain.slot.lease.ms": 1000}
+
+    def test_a_broker_that_is_gone_does_not_keep_the_settings_unknown(self):
+        self.create("ledger", "--replica-assignment-list", "2")
+        for broker in self.cluster.brokers:
+            broker.kill(missed=True)
+        for backup in (self.cluster[1].dir / "data").glob(".stepdown_metadata*"):
+            backup.unlink()
+        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+            zk.delete(REMEMBERED)
+        self.cluster[1].start()
+        c.wait_for("it has stored its own", lambda: self.remembered() is not None)
 
 
 class Commands(DefaultsCase):
     brokers = 1
+
+    def test_a_command_that_would_do_more_harm_than_it_says_is_rejected(self):
+        self.create("pair", "--partitions", 2)
+        self.create("__consumer_offsets")
+        for words, status, message in (
+                ("topics delete pair --partitions 1", 64, "whole topic"),
+                ("topics delete pair --unavailable-partitions", 64, "whole topic"),
+                ("partitions add __consumer_offsets --total 61", 1, "coordinators would lose")):
+            r = self.cluster.client(*words.split(), "--zookeeper", self.cluster.zookeeper)
+            self.assertEqual(r.returncode, status, words)
+            self.assertIn(message, r.stdout + r.stderr)
+        self.assertEqual(len(self.cluster.partitions("pair")), 2)
 
     def test_an_internal_topic_is_deleted_only_with_force(self):
         self.create("__transaction_state")

@@ -13,6 +13,7 @@ from zk_client import ZooKeeperClient
 
 DAY_S = 86400
 EARLIEST, STORAGE_ERROR, DELETE_RECORDS = -2, 56, 21
+REQUEST_TIMED_OUT = 7
 CLOCKS = "/stepdown/clock"
 
 
@@ -97,6 +98,27 @@ class Deletion(StoredCase):
             broker.kill()
         self.start_stopped()
         self.assertEqual(self.count_records("people"), len(partitions))
+
+    def test_no_response_comes_while_a_replica_that_could_be_elected_lacks_the_start_offset(self):
+        def send(link, timeout_ms):
+            wanted = k.array([k.i32(0) + k.i64(1)])
+            link.send(DELETE_RECORDS, 0, k.array([k.string("pair") + wanted]) + k.i32(timeout_ms))
+
+        def error(link):
+            _, r = link.receive(DELETE_RECORDS, 0)
+            r.i32(), r.i32(), r.string(), r.i32(), r.i32(), r.i64()
+            return r.i16()
+
+        self.place("pair", [(1, 2)], 2)
+        self.write("pair")
+        self.cluster[2].stop()
+        c.wait_for("it has left the ISR", lambda: (p := self.cluster.partitions("pair")) and p[0]["isr"] == [1])
+        with Link(self.cluster[1], 60) as link:
+            send(link, 500)
+            self.assertEqual(error(link), REQUEST_TIMED_OUT)
+            send(link, 50000)
+            self.cluster[2].start()
+            self.assertEqual(error(link), 0)
 
 
 class Retention(StoredCase):

@@ -249,8 +249,8 @@ static bool await_brokers(const struct survey *s, replica_filter filter, struct 
         return ret->n_awaited > 0;
 }
 
-/* A broker that has started without its volume looks like one with a new disk, and only an operator knows
- * which it is. Any other leader would use the offsets on that volume again. */
+/* A broker that has started without its volume looks like one with a new or restored disk, and only an
+ * operator knows which it is. Any other leader would use the offsets on that volume again. */
 static bool await_volumes(const struct survey *s, struct recovery *ret)
 {
         /* After a restore of ZooKeeper, the state does not tell whose log matters. */

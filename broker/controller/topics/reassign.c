@@ -63,6 +63,17 @@ static int16_t check_ids(struct controller *c, struct ctx_partition *p, const in
         return KAFKA_NONE;
 }
 
+/* Whether an operator, by a target of @n_want replicas or by a cancellation (@n is 0), chooses to have fewer
+ * than the partition was about to have. Replacing a broker or giving up on a dead one is no such choice. */
+static bool rejects_growth(const struct ctx_partition *p, int32_t n, size_t n_want)
+{
+        size_t n_target = 0;
+
+        for (const struct ctx_slot *s = p->slots; s < p->slots + p->n_slots; s++)
+                n_target += !s->removing && (n > 0 || !s->adding || s->broker->alive);
+        return n_want < n_target;
+}
+
 int16_t reassign_want(struct controller *c, struct ctx_partition *p, const int32_t *ids, int32_t n,
                       char error[256])
 {
@@ -92,7 +103,7 @@ int16_t reassign_want(struct controller *c, struct ctx_partition *p, const int32
                 if (!then[i].removing)
                         want[n_want++] = then[i].id;
         free(p->want);
-        p->topic->grows = false; /* the operator has now chosen its replicas */
+        p->topic->grows &= !rejects_growth(p, n, n_want);
         p->want_refused = false;
         p->want = want;
         p->n_want = (int32_t)n_want;

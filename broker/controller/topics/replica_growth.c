@@ -21,7 +21,6 @@ static bool grow(struct controller *c, struct ctx_partition *p, const struct ros
 {
         int32_t ids[REPLICATION_SAFE_FACTOR];
         char error[256];
-        bool has_begun;
 
         /* Without a leader there is nothing to copy from. */
         if (p->n_slots == 0 || p->n_slots >= factor || p->reassigning || p->want ||
@@ -34,9 +33,7 @@ static bool grow(struct controller *c, struct ctx_partition *p, const struct ros
                         return false;
         }
         roster_extend(roster, p->number, ids, p->n_slots, factor);
-        has_begun = reassign_want(c, p, ids, factor, error) == KAFKA_NONE;
-        p->topic->grows = true; /* only an operator's reassignment ends the growth */
-        return has_begun;
+        return reassign_want(c, p, ids, factor, error) == KAFKA_NONE;
 }
 
 static int count_moving(struct controller *c)

@@ -131,10 +131,14 @@ static bool can_complete(struct planner *p, const struct znode_partition *a, int
                 }
         if (a->n_replicas <= p->n_candidates)
                 return true;
+        /* The brokers would give an internal topic its replicas back. */
         (void)snprintf(problem, size,
                        "topic %.249s has replication factor %zu, but only %zu online broker(s) would remain: "
-                       "add a broker, or lower the factor with stepdown reassign",
-                       a->topic, a->n_replicas, p->n_candidates);
+                       "add a broker, or lower the factor with stepdown reassign%s",
+                       a->topic, a->n_replicas, p->n_candidates,
+                       strncmp(a->topic, "__", 2) == 0
+                               ? ", and first in the brokers' *.replication.factor keys"
+                               : "");
         p->plan.too_few_brokers = true;
         return false;
 }

@@ -18,6 +18,7 @@
 #include "cli/kafka/zk_cluster.h"
 #include "wire/create_partitions.h"
 #include "wire/error.h"
+#include "wire/internal_topics.h"
 
 #define MAX_VERSION 3
 
@@ -264,6 +265,11 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                         "the topic's data has no keys. ***\n");
                 return cli_usage(self, "add requires a topic and --partition or --total");
         }
+        /* A key's partition is its coordinator. With --zookeeper, no broker would reject this. */
+        if (internal_topic_find(wire_str(o.topic)) < N_INTERNAL_TOPICS)
+                return cli_fail(CLI_FAILED, self->name,
+                                "cannot add partitions to %s: its coordinators would lose their state",
+                                o.topic);
         r = cluster_open(&c, self->name, &o.where);
         return r != CLI_OK ? r : add(&c, &o);
 }

@@ -387,6 +387,12 @@ static int act(const struct cli_verb *self, const char *action, struct topics_op
         if ((o->if_not_exists && !creates) || (o->if_exists && (lists || creates)))
                 return cli_usage(self,
                                  "--if-not-exists applies only to create, and --if-exists only to delete");
+        /* Ignoring one would delete a whole topic where the user has named a part of it. */
+        if (!lists && !creates &&
+            (o->partitions || o->replication_factor || o->assignment || o->config.n > 0 ||
+             o->under_replicated || o->unavailable))
+                return cli_usage(self,
+                                 "delete removes the whole topic, and takes no option of create or list");
         if (o->force && (lists || creates))
                 return cli_usage(self, "--force applies only to delete");
         if (!lists && !creates && !o->force && loss_of_internal_topic(o->topic))

@@ -6,7 +6,7 @@
 
 #define ASKING_MS 1000 /* a request that a fault has interrupted is repeated by then */
 
-static int64_t unregistered_ms[BROKERS_MAX + 1], placed_ms[PARTITIONS_MAX];
+static int64_t unregistered_ms[BROKERS_MAX + 1], placed_ms[PARTITIONS_MAX], written_ms[PARTITIONS_MAX];
 
 void failover_reset(void)
 {
@@ -21,6 +21,7 @@ void failover_on_unregistered(int32_t broker)
 
 void failover_on_placement(int32_t partition, const struct placement *to)
 {
+        written_ms[partition] = time_ms;
         if (to->leader != judge_placement(partition)->leader)
                 placed_ms[partition] = time_ms;
 }
@@ -49,6 +50,9 @@ bool failover_could_save(int32_t partition, const struct broker *survivor, int32
         const struct placement *old = judge_placement(partition);
         int64_t failed_ms = old->leader > 0 ? unregistered_ms[old->leader] : 0;
 
+        /* While there is no controller, the ISR keeps a member whose session has ended. */
+        if (unregistered_ms[survivor->id] >= written_ms[partition])
+                return false;
         /* A response that is still on its way to the survivor is in no report. */
         return failed_ms > placed_ms[partition] && ids_contain(old->isr, old->n_isr, survivor->id) &&
                survivor->replicas[partition].log[offset].stored_ms < failed_ms &&

@@ -646,6 +646,31 @@ static void a_broker_knows_since_when_it_has_had_all_its_logs(void **state)
         }
 }
 
+static void a_run_of_apache_kafka_is_not_taken_for_a_restore(void **state)
+{
+        static const char marker[] = "{\"version\":0,\"brokerEpoch\":15}";
+
+        run_with_one_log(state);
+        file_write(tmpdir_path(state, "d0/.kafka_cleanshutdown"), marker, strlen(marker));
+        assert_int_equal(integrity_after_restart(state, 20, 15), LOG_UNVERIFIED);
+}
+
+static void a_log_on_a_new_disk_never_passes_for_an_earlier_one(void **state)
+{
+        struct log_manager *m = open_manager(state, 1);
+
+        log_manager_add_broker_epoch(m, 20);
+        log_manager_store_broker_epochs(m);
+        append_many(get(m, "t", 0), 10, (struct made){0}, 1);
+        log_manager_free(m);
+        m = open_manager(state, 1);
+        log_manager_add_broker_epoch(m, 30);
+        assert_true(log_manager_is_restored(m, "t", 0, 10));
+        assert_false(log_manager_is_restored(m, "t", 0, 20));
+        assert_int_equal(log_manager_integrity(m, "t", 0, 10), LOG_DAMAGED);
+        log_manager_free(m);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -676,9 +701,11 @@ int main(void)
                 T(a_directory_that_fails_later_takes_its_logs_along),
                 T(many_logs_close_clean_and_open_again),
                 T(each_visits_every_log_once),
+                T(a_crash_is_told_from_a_restored_snapshot),
+                T(a_broker_knows_since_when_it_has_had_all_its_logs),
+                T(a_run_of_apache_kafka_is_not_taken_for_a_restore),
+                T(a_log_on_a_new_disk_never_passes_for_an_earlier_one),
 #undef T
-                cmocka_unit_test(a_crash_is_told_from_a_restored_snapshot),
-                cmocka_unit_test(a_broker_knows_since_when_it_has_had_all_its_logs),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

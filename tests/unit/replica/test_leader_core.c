@@ -803,6 +803,22 @@ static void below_the_minimum_a_follower_joins_only_when_it_has_caught_up(void *
         leader_done(&l);
 }
 
+static void a_deletion_waits_only_for_the_isr(void **state)
+{
+        struct leader l = leading(three, 2, 100, 100);
+        struct leader_effects e;
+
+        (void)state;
+        (void)fetch(&l, 3, 10, 1);
+        assert_true(leader_low_watermark(&l, 50) < 50);
+        assert_int_equal(
+                leader_on_fetch(&l, &(struct leader_fetch){.follower_id = 2, .offset = 100, .log_start = 50},
+                                &e),
+                0);
+        assert_int_equal(leader_low_watermark(&l, 50), 50);
+        leader_done(&l);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -848,6 +864,7 @@ int main(void)
                 cmocka_unit_test(who_has_left_the_assignment_and_the_isr_holds_nobody_up),
                 cmocka_unit_test(a_new_epoch_of_the_same_leader_gives_a_stuck_follower_no_more_time),
                 cmocka_unit_test(below_the_minimum_a_follower_joins_only_when_it_has_caught_up),
+                cmocka_unit_test(a_deletion_waits_only_for_the_isr),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
