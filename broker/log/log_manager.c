@@ -327,6 +327,19 @@ int log_manager_get(struct log_manager *m, const char *topic, int32_t partition,
         return 0;
 }
 
+void log_manager_recreate(struct log_manager *m, const char *topic, int32_t partition)
+{
+        struct managed_dir *best = NULL;
+        struct partition_log *l;
+
+        for (struct managed_dir *d = m->dirs; d < m->dirs + m->n_dirs; d++)
+                if (d->began_empty && !atomic_load(&d->failed) &&
+                    (!best || d->n_partitions < best->n_partitions))
+                        best = d;
+        if (best && !find(m, topic, partition))
+                (void)create_in(m, best, topic, partition, &l); /* log_manager_get() meets the error again */
+}
+
 int log_manager_delete(struct log_manager *m, const char *topic, int32_t partition)
 {
         struct managed_log *l = find(m, topic, partition);
@@ -379,7 +392,8 @@ bool log_manager_is_restored(const struct log_manager *m, const char *topic, int
 {
         const struct managed_log *l = find(m, topic, partition);
 
-        return l && epoch_history_skips(&l->dir->history, in_sync_epoch);
+        /* The directory's history says nothing about a log that was moved or copied there. */
+        return l && !l->is_newcomer && epoch_history_skips(&l->dir->history, in_sync_epoch);
 }
 
 int log_manager_topic_id(const struct log_manager *m, const char *topic, int32_t partition, struct uuid *ret)

@@ -54,6 +54,10 @@ int log_manager_set_cluster_id(struct log_manager *m, const char *cluster_id) mu
  * it. -ENOENT; -EINVAL: no topic name. */
 int log_manager_get(struct log_manager *m, const char *topic, int32_t partition, bool create,
                     struct partition_log **ret) must_check;
+/* Call before log_manager_get() for a log that should exist. If it does not, it is created in a directory
+ * that was empty at the start, if there is one. A volume that is mounted there later then replaces the new
+ * log. In any other directory, it would pass for the old one after a crash. @topic must be valid. */
+void log_manager_recreate(struct log_manager *m, const char *topic, int32_t partition);
 /* Gone at once for everybody; the files go with the next log_manager_write_recovery_points(), or at the next
  * start: to unlink thousands would keep the control thread for seconds. After an error but -ENOENT it is
  * still there, refuses everything, and can be deleted once more. */

@@ -29,6 +29,7 @@ struct managed_dir {
         bool full;                   /* the log that is being made has found no room there */
         bool clean;                  /* the marker was there */
         bool closed_by_kafka;        /* and was not empty */
+        bool began_empty;            /* this process has found it without logs and without an inventory */
         bool meta_stale;             /* meta.properties has to be written */
         bool written[N_CHECKPOINTS]; /* there is a file that names some partitions */
         struct map *saved;           /* while loading: struct saved_offsets by "<topic>-<partition>" */
@@ -50,6 +51,7 @@ struct managed_log {
         struct partition_log *log;
         int64_t hw;
         struct log_continuity continuity;
+        bool is_newcomer; /* somebody has put it into its directory since the clean shutdown */
 };
 
 struct doomed_dirs { /* of deleted logs, to be removed at leisure */

@@ -47,6 +47,7 @@ static void verify_log(struct managed_log *l, json_t *entry)
 
         if (json_unpack(entry, "[IIib]", &saved_end, &saved_bytes, &epochs, &damaged) < 0 || epochs < 0 ||
             epochs > l->dir->history.n) {
+                l->is_newcomer = true;
                 find_holes(l, false);
                 return;
         }
@@ -55,6 +56,7 @@ static void verify_log(struct managed_log *l, json_t *entry)
                 return;
         }
         shrank = end <= saved_end && bytes < saved_bytes;
+        l->is_newcomer = !shrank;
         if (shrank) {
                 l->continuity.damaged = true;
                 slog_warning("log-shrank", "a log is smaller than at the last clean shutdown",
@@ -91,7 +93,8 @@ void manager_read_inventory(struct log_manager *m, struct managed_dir *d)
         /* Apache Kafka leaves the inventory as it found it, which would make the directory look restored. */
         inventory = d->closed_by_kafka ? NULL : json_load_file(path, 0, NULL);
         /* Whatever the broker had in any earlier epoch was on other storage, as with a restored copy. */
-        if (!inventory && d->n_partitions == 0)
+        d->began_empty = !inventory && d->n_partitions == 0;
+        if (d->began_empty)
                 epoch_history_add(&d->history, EPOCH_OF_NO_BROKER);
         if (!d->clean && !json_is_true(json_object_get(inventory, "running")))
                 return; /* a later process has used the directory without recording its epoch */

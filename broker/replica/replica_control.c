@@ -216,6 +216,8 @@ static int16_t find_or_create(struct replica_manager *m, const struct order *o, 
         name[o->topic.len] = '\0';
         if (!o->is_new && log_manager_lost_logs(m->logs))
                 return KAFKA_STORAGE_ERROR; /* it may be on the disk that failed (KAFKA-10314) */
+        if (!o->is_new)
+                log_manager_recreate(m->logs, name, o->index);
         r = replica_create(m, name, o->index, ret);
         if (r == 0)
                 return KAFKA_NONE;

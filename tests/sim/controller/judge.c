@@ -34,6 +34,7 @@ static int32_t n_writes;
 static struct placement placements[PARTITIONS_MAX];
 static int32_t last_leaders[PARTITIONS_MAX], successors[PARTITIONS_MAX][BROKERS_MAX + 1];
 static int64_t committed_ms[PARTITIONS_MAX], rejected_since_ms[PARTITIONS_MAX], false_cause_since_ms;
+static int64_t replaced_ms[PARTITIONS_MAX][BROKERS_MAX + 1]; /* when each broker last ceased to lead */
 static char violation[256];
 
 void judge_reset(void)
@@ -45,6 +46,7 @@ void judge_reset(void)
         memset(placements, 0, sizeof(placements));
         memset(last_leaders, 0, sizeof(last_leaders));
         memset(successors, 0, sizeof(successors));
+        memset(replaced_ms, 0, sizeof(replaced_ms));
         memset(committed_ms, 0, sizeof(committed_ms));
         memset(rejected_since_ms, 0, sizeof(rejected_since_ms));
 }
@@ -206,6 +208,10 @@ static bool answers_for_outage(const struct operation *o, int32_t partition)
                 if (fault_is_active(f) && f->is_flood && !f->was_follower[partition] &&
                     f->began_ms > o->verdict_ms - 5000)
                         return false;
+                /* Nor has one that a demotion has just replaced. */
+                if (fault_is_active(f) && f->is_flood && f->broker == world.demoted &&
+                    replaced_ms[partition][f->broker] > o->verdict_ms - MOMENT_MS)
+                        return false;
                 /* A leader fetches from nobody, so the roll call cannot notice that it could not. */
                 if (fault_is_active(f) && f->kind == FAULT_BLOCK_LINK &&
                     f->broker == o->first_leader[partition] && o->subject->id != f->broker &&
@@ -350,6 +356,7 @@ void judge_on_placement(int32_t partition, const struct placement *to)
         if (to->leader > 0 && last_leaders[partition] > 0 && to->leader != last_leaders[partition]) {
                 note_left_records(partition, last_leaders[partition], to->leader);
                 successors[partition][last_leaders[partition]] = to->leader;
+                replaced_ms[partition][last_leaders[partition]] = time_ms;
         }
         if (from > 0 && to->leader > 0 && to->leader != from &&
             world.brokers[from].replicas[partition].m.role == ROLE_LEADER &&

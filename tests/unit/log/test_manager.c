@@ -671,6 +671,37 @@ static void a_log_on_a_new_disk_never_passes_for_an_earlier_one(void **state)
         log_manager_free(m);
 }
 
+static void a_log_that_is_copied_to_a_new_disk_after_a_start_is_not_taken_for_a_restore(void **state)
+{
+        struct log_manager *m;
+        char away[4096];
+
+        run_with_one_log(state);
+        (void)snprintf(away, sizeof(away), "%s", tmpdir_path(state, "away"));
+        assert_int_equal(rename(tmpdir_path(state, "d0/t-0"), away), 0);
+        assert_int_equal(unlink(tmpdir_path(state, "d0/.stepdown_inventory")), 0);
+        (void)integrity_after_restart(state, 20, 10);
+        assert_int_equal(rename(away, tmpdir_path(state, "d0/t-0")), 0);
+        m = open_manager(state, 1);
+        log_manager_add_broker_epoch(m, 30);
+        assert_false(log_manager_is_restored(m, "t", 0, 10));
+        log_manager_free(m);
+}
+
+static void the_logs_of_an_unmounted_volume_are_recreated_in_its_place(void **state)
+{
+        struct log_manager *m;
+
+        run_with_one_log(state);
+        m = open_manager(state, 2);
+        for (int32_t partition = 0; partition < 5; partition++) {
+                log_manager_recreate(m, "t", partition);
+                assert_non_null(
+                        strstr(partition_log_dir(get(m, "t", partition)), partition == 0 ? "/d0/" : "/d1/"));
+        }
+        log_manager_free(m);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -705,6 +736,8 @@ int main(void)
                 T(a_broker_knows_since_when_it_has_had_all_its_logs),
                 T(a_run_of_apache_kafka_is_not_taken_for_a_restore),
                 T(a_log_on_a_new_disk_never_passes_for_an_earlier_one),
+                T(a_log_that_is_copied_to_a_new_disk_after_a_start_is_not_taken_for_a_restore),
+                T(the_logs_of_an_unmounted_volume_are_recreated_in_its_place),
 #undef T
         };
 
