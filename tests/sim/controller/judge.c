@@ -208,8 +208,8 @@ static bool answers_for_outage(const struct operation *o, int32_t partition)
                 if (fault_is_active(f) && f->is_flood && !f->was_follower[partition] &&
                     f->began_ms > o->verdict_ms - 5000)
                         return false;
-                /* Nor has one that a demotion has just replaced. */
-                if (fault_is_active(f) && f->is_flood && f->broker == world.demoted &&
+                /* Nor has one that a demotion has just replaced. It must catch up after the flood. */
+                if (overlaps(f, o->verdict_ms, time_ms) && f->is_flood && f->broker == world.demoted &&
                     replaced_ms[partition][f->broker] > o->verdict_ms - MOMENT_MS)
                         return false;
                 /* A leader fetches from nobody, so the roll call cannot notice that it could not. */
