@@ -11,6 +11,7 @@ from shared_zookeeper import delete_tree
 from zk_client import OPEN, ZooKeeperClient
 
 ADMIN_ONLY = [(16, "world", "anyone")]
+MONTH_S = 30 * 86400
 NOT_ENOUGH_REPLICAS = 19
 NO_SETTINGS = b'{"version":1,"config":{}}'
 
@@ -45,11 +46,13 @@ class UnknownSettings(ClusterCase):
         for broker in self.cluster.brokers:
             c.wait_for("it has noticed", lambda broker=broker: any(
                 "topic-config-unread" in line and self.topic in line for line in broker.log.splitlines()))
-        expired = k.batch(timestamp=int(time.time() - 30 * 86400) * 1000)
+        expired = k.batch(timestamp=int(time.time() - MONTH_S) * 1000)
         with Link(self.cluster[1], 60) as link:
             self.assertEqual(link.produce(self.topic, expired)["error"], 0)
+            self.cluster[1].age_log(self.topic, MONTH_S)
             for end in (1, 2):  # a whole pass of retention lies between two deletions
                 self.assertEqual(link.produce(witness, expired)["error"], 0)
+                self.cluster[1].age_log(witness, MONTH_S)
                 c.wait_for("retention has run", lambda end=end: link.offset(witness, -2)[2] == end)
             self.assertEqual(link.offset(self.topic, -2)[2], 0)
             repair(path)  # without a notification, as with zkCli.sh
@@ -120,6 +123,7 @@ class UnknownSettings(ClusterCase):
         self.zk.create("/brokers/topics/by-hand", b'{"version":1,"partitions":{"0":[1,2]}}')
         with Link(self.cluster[1], 60) as link:
             c.wait_for("it is served", lambda: link.produce("by-hand", k.batch(timestamp=1000))["error"] == 0)
+            self.cluster[1].age_log("by-hand", MONTH_S)
             c.wait_for("retention has run", lambda: link.offset("by-hand", -2)[2] == 1)
         self.wait_for_cause("gone")
 
