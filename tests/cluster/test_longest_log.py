@@ -21,7 +21,8 @@ class Crash(ClusterCase):
     def write_ahead_of(self, leader, lagging, complete):
         """Leaves `lagging` frozen. Only the fetch that it had already sent can bring it a record."""
         self.place(self.topic, [[leader.id, lagging.id, complete.id]], min_isr=2)
-        self.cluster.wait_in_sync()
+        with Link(leader, 60) as link:
+            c.wait_for("every replica copies", lambda: link.produce(self.topic, k.batch())["error"] == 0)
         lagging.freeze()
         self.addCleanup(lagging.signal, signal.SIGCONT)
 
@@ -29,7 +30,7 @@ class Crash(ClusterCase):
             return (broker.dir / "data" / f"{self.topic}-0" / f"{0:020}.log").stat().st_size
 
         with Link(leader, 60) as link:
-            for offset in range(RECORDS):
+            for offset in range(1, RECORDS):
                 answer = link.produce(self.topic, k.batch(), acks=1)
                 self.assertEqual((answer["error"], answer["base_offset"]), (0, offset))
                 c.wait_for("the other follower has the record", lambda: size(complete) == size(leader))

@@ -141,12 +141,12 @@ class CleanShutdown(RecoveryCase):
             self.start_stopped()
 
     def test_a_snapshot_is_recognized_after_all_replicas_have_crashed(self):
-        shutil.copytree(self.data(3), self.dir / "snapshot", ignore=shutil.ignore_patterns("*.tmp", "*.sock"))
+        inventory = (self.data(3) / ".stepdown_inventory").read_bytes()
         self.shut_down()
         self.start_stopped()
         self.new_topic(replicas=[3, 2])
         self.crash(1, 2, 3)
-        shutil.copy(self.dir / "snapshot/.stepdown_inventory", self.data(3))
+        (self.data(3) / ".stepdown_inventory").write_bytes(inventory)
         self.start_stopped()
         self.wait_state(leader=2)  # of two equal logs, that of broker 3 would lead
         self.assert_complete()

@@ -219,6 +219,7 @@ class Patience(DefaultsCase):
     config = PATIENT | {"drain.slot.lease.ms": 1000}
 
     def test_a_broker_that_is_gone_does_not_keep_the_settings_unknown(self):
+        c.wait_for("the znode exists", lambda: self.remembered() is not None)
         self.create("ledger", "--replica-assignment-list", "2")
         for broker in self.cluster.brokers:
             broker.kill(missed=True)
