@@ -37,6 +37,7 @@ controller_lib = static_library('controller', files(
         'engine/writer.c',
         'engine/writer_doubt.c',
         'engine/writer_pace.c',
+        'engine/writer_wake.c',
         'engine/zkcalls.c',
         'engine/znode_tree.c',
         'model/assignment_core.c',

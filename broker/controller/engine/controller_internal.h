@@ -54,14 +54,11 @@ struct writer {
         struct index_queue urgent, normal; /* elections after failures, ISR changes; everything else */
         struct index_queue doubtful; /* to be read back: a conflict, or a write whose outcome is unknown */
         struct index_queue failed;   /* marked again by the retry timer */
-        struct index_queue moving;   /* may have a pending move: moves.c, as are the next four */
-        struct loop_timer *move_timer;
-        int64_t move_due_ms;
+        struct index_queue waiting;  /* for a move or for log reports: writer_wake.c, as are the next two */
+        struct loop_timer *wake_timer;
+        int64_t wake_ms;
         size_t polled; /* LeaderAndIsr entries queued for moves and tails, ever */
         struct slog_gate slow_gate, forced_gate;
-        struct index_queue comparing; /* may wait for log reports: tails.c, as are the next two */
-        struct loop_timer *tail_timer;
-        int64_t tail_due_ms;
         int multis, reads;
         size_t writing; /* partitions in the multis in flight */
         struct loop_timer *pace;
@@ -297,6 +294,11 @@ void writer_forget_doubts(struct controller *c); /* resignation */
 /* between writer.c and writer_doubt.c */
 void writer_push(struct index_queue *q, struct ctx_partition *p);
 void writer_retry_later(struct controller *c);
+
+/* --- writer_wake.c --- */
+int writer_wake_init(struct controller *c) must_check;
+/* Marks @p when its pending move or its wait for log reports is due. Does nothing if it has neither. */
+void writer_wake_when_due(struct controller *c, struct ctx_partition *p);
 
 /* --- writer_pace.c: how far writes may run ahead of what brokers have been told --- */
 int writer_pace_init(struct controller *c) must_check;

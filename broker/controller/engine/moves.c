@@ -1,7 +1,7 @@
 /* Holds planned leader changes back until the successor has the old leader's records (model/move_core.h).
  *
  * The writer passes every election through moves_admit(). A partition whose move has to wait stays in
- * `writer.moving`, and is decided again after each report and by a timer. */
+ * `writer.waiting`, and is decided again after each report and by a timer. */
 #include "controller/engine/moves.h"
 
 #include <inttypes.h>
@@ -61,19 +61,6 @@ void moves_cancel(struct controller *c, struct ctx_partition *p)
                 return;
         end(c, p);
         tell_leader(c, p);
-}
-
-static void watch(struct controller *c, struct ctx_partition *p)
-{
-        struct writer *w = &c->writer;
-
-        if (p->move.state == MOVE_NONE)
-                return;
-        writer_push(&w->moving, p);
-        if (loop_timer_armed(w->move_timer) && w->move_due_ms <= p->move.due_ms)
-                return;
-        w->move_due_ms = p->move.due_ms;
-        loop_timer_arm(w->move_timer, MAX(w->move_due_ms - loop_now_ms(c->loop), INT64_C(0)), 0);
 }
 
 static bool is_unverified(struct ctx_partition *p, int32_t broker_id)
@@ -139,7 +126,7 @@ enum move_action moves_admit(struct controller *c, struct ctx_partition *p, cons
                 report_unverified(c, p);
         if (action == MOVE_POLL)
                 tell_leader(c, p);
-        watch(c, p);
+        writer_wake_when_due(c, p);
         return action;
 }
 
@@ -178,7 +165,7 @@ void moves_on_report(struct controller *c, struct ctx_partition *p, int32_t from
         }
         if (move_is_slow(&p->move, now_ms))
                 note_slow(c, p);
-        watch(c, p);
+        writer_wake_when_due(c, p);
 }
 
 static void report_forced(struct controller *c, const struct ctx_partition *p, int32_t old_leader)
@@ -211,27 +198,4 @@ void moves_on_written(struct controller *c, struct ctx_partition *p, const struc
         if (pl->forced)
                 report_forced(c, p, pl->old_leader);
         end(c, p);
-}
-
-static int on_timer(struct loop *l, void *userdata)
-{
-        struct controller *c = userdata;
-        struct writer *w = &c->writer;
-        uint32_t index;
-
-        for (size_t left = w->moving.count; left > 0 && index_queue_pop(&w->moving, &index); left--) {
-                struct ctx_partition *p = ctx_partition(&c->ctx, index);
-
-                if (p->move.state != MOVE_NONE && p->move.due_ms <= loop_now_ms(l))
-                        writer_mark(c, p, WRITER_URGENT);
-                else
-                        watch(c, p);
-                ctx_partition_unref(&c->ctx, p);
-        }
-        return 0;
-}
-
-int moves_init(struct controller *c)
-{
-        return loop_add_timer(c->loop, on_timer, c, &c->writer.move_timer);
 }

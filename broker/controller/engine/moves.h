@@ -6,7 +6,6 @@
 
 struct leader_and_isr_response_partition_error;
 
-int moves_init(struct controller *c) must_check;
 /* Whether the leader of @p takes part in an election of this @kind. */
 bool moves_is_planned(const struct controller *c, const struct ctx_partition *p, enum election_kind kind);
 /* Whether election result @to may be written now. A result that is not a planned move cancels a pending

@@ -16,17 +16,6 @@ static void request_reports(struct controller *c, struct ctx_partition *p, const
         }
 }
 
-static void watch(struct controller *c, struct ctx_partition *p)
-{
-        struct writer *w = &c->writer;
-
-        writer_push(&w->comparing, p);
-        if (loop_timer_armed(w->tail_timer) && w->tail_due_ms <= p->tail_wait.until_ms)
-                return;
-        w->tail_due_ms = p->tail_wait.until_ms;
-        loop_timer_arm(w->tail_timer, MAX(w->tail_due_ms - loop_now_ms(c->loop), INT64_C(0)), 0);
-}
-
 bool tails_are_awaited(struct controller *c, struct ctx_partition *p, const struct election_input *in,
                        const struct election_result *to)
 {
@@ -42,29 +31,6 @@ bool tails_are_awaited(struct controller *c, struct ctx_partition *p, const stru
                 return false;
         if (!was_open)
                 request_reports(c, p, in);
-        watch(c, p);
+        writer_wake_when_due(c, p);
         return true;
-}
-
-static int on_timer(struct loop *l, void *userdata)
-{
-        struct controller *c = userdata;
-        struct writer *w = &c->writer;
-        uint32_t index;
-
-        for (size_t left = w->comparing.count; left > 0 && index_queue_pop(&w->comparing, &index); left--) {
-                struct ctx_partition *p = ctx_partition(&c->ctx, index);
-
-                if (p->tail_wait.is_open && p->tail_wait.until_ms <= loop_now_ms(l))
-                        writer_mark(c, p, WRITER_URGENT);
-                else if (p->tail_wait.is_open)
-                        watch(c, p);
-                ctx_partition_unref(&c->ctx, p);
-        }
-        return 0;
-}
-
-int tails_init(struct controller *c)
-{
-        return loop_add_timer(c->loop, on_timer, c, &c->writer.tail_timer);
 }

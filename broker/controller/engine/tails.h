@@ -7,7 +7,6 @@
 
 #include "controller/engine/controller_internal.h"
 
-int tails_init(struct controller *c) must_check;
 /* Whether the election result @to for @in has to wait for reports. @p is then decided again after each one,
  * and when the wait ends. Requests are counted in `writer.polled`; the caller kicks the senders. */
 bool tails_are_awaited(struct controller *c, struct ctx_partition *p, const struct election_input *in,

@@ -24,8 +24,7 @@ struct batch {
 
 int writer_reserve(struct writer *w, size_t n)
 {
-        struct index_queue *queues[] = {&w->urgent, &w->normal, &w->doubtful,
-                                        &w->failed, &w->moving, &w->comparing};
+        struct index_queue *queues[] = {&w->urgent, &w->normal, &w->doubtful, &w->failed, &w->waiting};
         int r = 0;
 
         for (size_t i = 0; i < ARRAY_SIZE(queues) && r >= 0; i++)
@@ -39,8 +38,7 @@ void writer_done(struct writer *w)
         index_queue_done(&w->normal);
         index_queue_done(&w->doubtful);
         index_queue_done(&w->failed);
-        index_queue_done(&w->moving);
-        index_queue_done(&w->comparing);
+        index_queue_done(&w->waiting);
         w->multis = w->reads = 0;
         w->writing = 0;
         w->unreadable = false;
@@ -107,9 +105,7 @@ int writer_init(struct controller *c)
         int r = loop_add_timer(c->loop, on_retry, c, &c->writer.retry);
 
         if (r >= 0)
-                r = moves_init(c);
-        if (r >= 0)
-                r = tails_init(c);
+                r = writer_wake_init(c);
         return r < 0 ? r : writer_pace_init(c);
 }
 
