@@ -21,3 +21,13 @@ int32_t replication_default_factor(int32_t configured, int32_t n_brokers)
                 return REPLICATION_SAFE_FACTOR;
         return n_brokers > 1 ? n_brokers : 1;
 }
+
+int64_t replication_growth_end_ms(int32_t configured, int32_t n_brokers, bool misses_broker, int64_t now_ms)
+{
+        constexpr int64_t start_up_ms = 3600000;
+
+        if (configured != REPLICATION_UNSET || n_brokers >= REPLICATION_SAFE_FACTOR)
+                return 0;
+        /* A cluster that stays small for longer is meant to be. Its next broker may be a replacement. */
+        return misses_broker ? INT64_MAX : now_ms + start_up_ms;
+}

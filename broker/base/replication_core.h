@@ -16,3 +16,6 @@
 int32_t replication_min_isr(int32_t configured, int32_t factor);
 /* Of a new topic. @n_brokers includes those that are expected back. */
 int32_t replication_default_factor(int32_t configured, int32_t n_brokers);
+/* Until when, by the wall clock, a topic that gets that factor at @now_ms gains a replica for each further
+ * broker; 0: it never does. @misses_broker: one that is not among @n_brokers still has replicas. */
+int64_t replication_growth_end_ms(int32_t configured, int32_t n_brokers, bool misses_broker, int64_t now_ms);

@@ -107,7 +107,7 @@ struct znode_topic {
         struct uuid id;                      /* zero: none (versions 1, 2) */
         struct znode_assignment *partitions; /* ascending by number, no duplicates */
         size_t n_partitions;
-        bool grows; /* it has fewer replicas than the default only because the cluster had too few brokers */
+        int64_t grows_until_ms; /* wall clock: see replication_growth_end_ms(); 0: it never grows */
 };
 int znode_topic_encode(const struct znode_topic *t, struct buf *out) must_check;
 int znode_topic_decode(const char *s, size_t len, struct znode_topic *ret) must_check;

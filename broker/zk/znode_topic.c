@@ -1,5 +1,6 @@
 /* /brokers/topics/T, lists of partitions, configurations. */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -97,8 +98,8 @@ int znode_topic_encode(const struct znode_topic *t, struct buf *out)
                 r = put_map(t, &change_fields[0], true, out);
         if (r >= 0 && records_removals(t))
                 r = put_map(t, &change_fields[2], true, out);
-        if (r >= 0 && t->grows)
-                r = buf_append_str(out, "\"grows\":true,");
+        if (r >= 0 && t->grows_until_ms > 0)
+                r = buf_printf(out, "\"grows_until_ms\":%" PRId64 ",", t->grows_until_ms);
         if (r >= 0)
                 r = buf_printf(out, "\"version\":%d}", uuid_is_zero(&t->id) ? 2 : 3);
         return r;
@@ -215,7 +216,7 @@ int znode_topic_decode(const char *s, size_t len, struct znode_topic *ret)
                 znode_topic_done(&t);
                 return r;
         }
-        t.grows = json_is_true(json_object_get(j, "grows"));
+        t.grows_until_ms = json_integer_value(json_object_get(j, "grows_until_ms"));
         *ret = t;
         return 0;
 }

@@ -1,5 +1,6 @@
 """A file that sets nothing gives every record spare copies, and a file that loses a key weakens nothing."""
 
+import itertools
 import json
 import time
 import unittest
@@ -129,7 +130,14 @@ class Growth(DefaultsCase):
         self.create("chosen", "--replication-factor", 1)
         self.create("reassigned")
         self.assertEqual(self.write(self.cluster[1], "early"), 0)
-        self.restart(self.cluster[1], {})
+        self.create("old")
+        self.cluster[1].stop()
+        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+            topic = json.loads(zk.get("/brokers/topics/old"))
+            topic["grows_until_ms"] -= 3600 * 1000
+            zk.set("/brokers/topics/old", json.dumps(topic).encode())
+        self.cluster[1].start()
+        self.cluster.wait_in_sync()
 
         self.add_broker()
         for topic in ("early", "direct", "reassigned"):
@@ -141,8 +149,26 @@ class Growth(DefaultsCase):
         self.add_broker()
         for topic in ("early", "direct"):
             c.wait_for("it has three copies", lambda topic=topic: self.factors(topic, "isr") == {3})
-        self.assertEqual((self.factors("chosen"), self.factors("reassigned")), ({1}, {1}))
+        self.assertEqual([self.factors(topic) for topic in ("chosen", "reassigned", "old")], [{1}] * 3)
         self.assertEqual(self.count_records("early"), 1)
+
+
+class GrowthAfterAnOutage(DefaultsCase):
+    config = {**PATIENT, "drain.slot.lease.ms": 3000}
+
+    def test_a_topic_waits_for_a_broker_however_long_it_is_away(self):
+        def has_two_replicas():
+            self.create(name := f"during{next(numbers)}")
+            return self.factors(name) == {2} and name
+
+        self.create("before")
+        self.cluster[3].kill(missed=True)
+        numbers = itertools.count()
+        topic = c.wait_for("the broker is no longer expected", has_two_replicas, 60, 0.5)
+        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+            self.assertEqual(json.loads(zk.get(f"/brokers/topics/{topic}"))["grows_until_ms"], 2**63 - 1)
+        self.cluster[3].start()
+        c.wait_for("it has three copies", lambda: self.factors(topic, "isr") == {3})
 
 
 class Omissions(DefaultsCase):

@@ -379,7 +379,7 @@ static int put_known(struct arena *a, struct znode_assignment *out, const struct
 static int encode(const struct ctx_topic *t, const struct topic_rewrite *rw, struct buf *out)
 {
         cleanup_with(arena_donep) struct arena a = {0};
-        struct znode_topic z = {.id = t->id, .grows = t->grows};
+        struct znode_topic z = {.id = t->id, .grows_until_ms = t->grows_until_ms};
         size_t k = 0;
         int r = 0;
 

@@ -349,7 +349,7 @@ static struct ctx_topic *topic_new(const char *name, const struct znode_topic *t
         topic->id = t->id;
         topic->n_partitions = n;
         topic->min_isr = 1;
-        topic->grows = t->grows;
+        topic->grows_until_ms = t->grows_until_ms;
         topic->partitions = calloc((size_t)n + 1, sizeof(struct ctx_partition *));
         if (topic->name && topic->partitions)
                 return topic;

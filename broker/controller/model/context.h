@@ -111,7 +111,7 @@ struct ctx_topic {
         struct ctx_partition **partitions; /* by number; NULL where a number is not used */
         int32_t n_partitions;              /* highest number + 1 */
         int32_t min_isr;                   /* as configured; ctx_wanted_isr() has the value for a partition */
-        bool grows;                        /* see struct znode_topic */
+        int64_t grows_until_ms;            /* see struct znode_topic */
         bool own_min_isr;      /* set for the topic; otherwise each leader applies its own default */
         bool unclean;          /* a replica that is out of sync may lead when there is no other */
         bool settings_unknown; /* min_isr is only its last value, or the default */

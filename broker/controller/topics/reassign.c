@@ -103,7 +103,8 @@ int16_t reassign_want(struct controller *c, struct ctx_partition *p, const int32
                 if (!then[i].removing)
                         want[n_want++] = then[i].id;
         free(p->want);
-        p->topic->grows &= !rejects_growth(p, n, n_want);
+        if (rejects_growth(p, n, n_want))
+                p->topic->grows_until_ms = 0;
         p->want_refused = false;
         p->want = want;
         p->n_want = (int32_t)n_want;

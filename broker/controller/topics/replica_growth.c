@@ -1,5 +1,6 @@
 /* Gives a topic the replicas that it lacks only because the cluster had too few brokers when it was created,
  * as while a new cluster starts, or while a broker is offline for long. */
+#include "base/clock.h"
 #include "base/replication_core.h"
 #include "base/slog.h"
 #include "controller/topics/topic_admin.h"
@@ -48,6 +49,7 @@ static int count_moving(struct controller *c)
 void replica_growth_tick(struct controller *c)
 {
         const struct roster *roster = ctl_is_active(c) ? roster_current(c) : NULL;
+        int64_t now_ms = clock_real_ms();
         int32_t factor;
         int room;
 
@@ -59,9 +61,10 @@ void replica_growth_tick(struct controller *c)
                      MIN(roster->n, REPLICATION_SAFE_FACTOR));
         room = factor > 1 ? MAX_MOVING - count_moving(c) : 0;
         map_for_each (struct ctx_topic, t, c->ctx.topics) {
+                bool grows = now_ms < t->grows_until_ms && !t->deleting;
                 int n = 0;
 
-                for (int32_t i = 0; t->grows && !t->deleting && i < t->n_partitions && n < room; i++)
+                for (int32_t i = 0; grows && i < t->n_partitions && n < room; i++)
                         n += t->partitions[i] && grow(c, t->partitions[i], roster, factor);
                 if (n == 0)
                         continue;

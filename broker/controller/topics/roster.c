@@ -62,6 +62,14 @@ const struct roster *roster_current(struct controller *c)
         return roster;
 }
 
+bool roster_misses_a_broker(const struct controller *c)
+{
+        map_for_each (struct ctx_broker, b, c->ctx.brokers)
+                if (!roster_find(&c->topics->roster.stored.roster, b->id) && keeps_replicas(c, b))
+                        return true;
+        return false;
+}
+
 bool controller_expects_no_broker(const struct controller *c)
 {
         return c->topics->roster.is_all_online;

@@ -21,3 +21,5 @@ void roster_forget(struct controller *c);
 void roster_tick(struct controller *c);
 /* As of now, once the topics are loaded. Valid until the next call here. NULL: no memory. */
 const struct roster *roster_current(struct controller *c);
+/* After roster_current(): whether a broker that still has replicas has been away too long to be in it. */
+bool roster_misses_a_broker(const struct controller *c);

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "base/clock.h"
 #include "base/properties.h"
 #include "base/replication_core.h"
 #include "controller/model/assignment_core.h"
@@ -144,8 +145,8 @@ static int16_t place(struct controller *c, struct create_item *it, char error[AS
                 return KAFKA_UNKNOWN_SERVER_ERROR;
         if (r.replication_factor == -1) {
                 r.replication_factor = replication_default_factor(c->default_factor, roster->n);
-                it->topic.grows = c->default_factor == REPLICATION_UNSET &&
-                                  r.replication_factor < REPLICATION_SAFE_FACTOR;
+                it->topic.grows_until_ms = replication_growth_end_ms(
+                        c->default_factor, roster->n, roster_misses_a_broker(c), clock_real_ms());
         }
         (void)!getrandom(start, sizeof(start), GRND_NONBLOCK); /* zeroes do as well, if less evenly */
         r.start_index = start[0];

@@ -323,8 +323,9 @@ int zk_cluster_create_topic(struct zk_admin *z, const char *topic, const struct 
 
 static int append_partitions(const struct znode_topic *now, const struct znode_topic *added, struct buf *out)
 {
-        struct znode_topic all = {
-                .id = now->id, .n_partitions = now->n_partitions + added->n_partitions, .grows = now->grows};
+        struct znode_topic all = {.id = now->id,
+                                  .n_partitions = now->n_partitions + added->n_partitions,
+                                  .grows_until_ms = now->grows_until_ms};
         int r;
 
         all.partitions = calloc(all.n_partitions, sizeof(*all.partitions));

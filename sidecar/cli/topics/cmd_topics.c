@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/replication_core.h"
 #include "cli/kafka/cluster.h"
 #include "cli/kafka/config_change.h"
@@ -187,8 +188,7 @@ static int place(struct cluster *c, const struct topics_options *o, const struct
         request.replication_factor = replication_default_factor(factor, roster.n);
         placement_random_start(&request);
         r = placement_make(&c->arena, &roster, &request, min_isr, &w->assignment, error);
-        w->assignment.grows =
-                factor == REPLICATION_UNSET && request.replication_factor < REPLICATION_SAFE_FACTOR;
+        w->assignment.grows_until_ms = replication_growth_end_ms(factor, roster.n, false, clock_real_ms());
         return r;
 }
 
