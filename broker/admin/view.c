@@ -34,8 +34,12 @@ const size_t admin_n_routes = ARRAY_SIZE(admin_routes);
 
 json_t *admin_health_json(const struct health_status *h)
 {
-        return json_pack("{s:s, s:s, s:b}", "state", health_state_name(h->state), "cause", h->cause,
-                         "stepped_down", (int)h->stepped_down);
+        json_t *slow = h->slow_followers.n > 0 ? json_array() : NULL;
+
+        for (int32_t i = 0; i < h->slow_followers.n; i++)
+                (void)json_array_append_new(slow, json_integer(h->slow_followers.ids[i]));
+        return json_pack("{s:s, s:s, s:b, s:o*}", "state", health_state_name(h->state), "cause", h->cause,
+                         "stepped_down", (int)h->stepped_down, "slow_followers", slow);
 }
 
 static json_t *broker_json(const struct cluster_broker *b)

@@ -7,7 +7,6 @@
 
 #include "api/remedy/forward.h"
 #include "api/guards.h"
-#include "api/remedy/relay.h"
 #include "api/remedy/remedy.h"
 #include "api/session.h"
 #include "api/throttle.h"
@@ -226,11 +225,11 @@ static bool suspend_produce(void *userdata)
 }
 
 /* Only acks=all waits for the followers. A relay's connection carries the requests of many clients. */
-static bool is_paced_by_followers(const struct api_request *r)
+static bool is_paced_by_followers(struct api_request *r)
 {
         const struct produce_request *req = r->body;
 
-        return req->acks == -1 && strcmp(r->client, RELAY_CLIENT_ID) != 0;
+        return req->acks == -1 && !api_is_relay(r);
 }
 
 static void drop_paced_input(void *userdata)

@@ -1,6 +1,7 @@
 #include "api/guards.h"
 
 #include "api/session.h"
+#include "api/remedy/relay.h"
 #include "base/clock.h"
 #include "replica/metadata_cache.h"
 #include "security/quota_requests.h"
@@ -69,6 +70,12 @@ bool api_authorize_creation(struct api_request *r, struct wire_str topic)
 bool api_is_broker(struct api_request *r)
 {
         return !r->listener->clients_only && api_may(r, ACL_CLUSTER_ACTION, THE_CLUSTER);
+}
+
+bool api_is_relay(struct api_request *r)
+{
+        /* Any client can choose that ID, and must gain nothing by it. */
+        return strcmp(r->client, RELAY_CLIENT_ID) == 0 && api_is_broker(r);
 }
 
 static bool authorize_broker(struct api_request *r)

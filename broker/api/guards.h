@@ -18,6 +18,7 @@ bool api_authorize(struct api_request *r, enum acl_operation op, enum acl_resour
 bool api_authorize_creation(struct api_request *r, struct wire_str topic);
 int32_t api_topic_rights(struct api_request *r, struct wire_str topic); /* as authorized operations */
 bool api_is_broker(struct api_request *r);                              /* by its listener and its rights */
+bool api_is_relay(struct api_request *r); /* a former leader that forwards its clients' writes */
 #define THE_CLUSTER ACL_CLUSTER, wire_str(ACL_CLUSTER_NAME)
 
 /* These answer the request with @error and return false. */

@@ -2,7 +2,6 @@
 
 #include "api/remedy/forward.h"
 #include "api/guards.h"
-#include "api/remedy/relay.h"
 #include "api/session.h"
 #include "base/clock.h"
 #include "security/store.h"
@@ -62,7 +61,7 @@ static bool produce_is_exempt(struct api_request *r)
 {
         const struct produce_request *req = r->body;
 
-        return (strcmp(r->client, RELAY_CLIENT_ID) == 0 && api_is_broker(r)) ||
+        return api_is_relay(r) ||
                (req->topic_data.n == 1 && wire_str_equal(req->topic_data.items->name, SLOT_TOPIC));
 }
 

@@ -424,7 +424,7 @@ static const struct config_row rows[] = {
         {"max.connections", CONFIG_INT32, AT(max_connections), "20000", 1, INT32_MAX,
          .help = "Maximum concurrent connections; up to 256 more are reserved for brokers. Lowered with a "
                  "warning if the limit of open files is too small."},
-        {"max.inflight.requests.per.connection", CONFIG_INT32, AT(max_inflight_per_connection), "64", 1,
+        {"max.inflight.requests.per.connection", CONFIG_INT32, AT(max_inflight_per_connection), "256", 1,
          1000000,
          .help = "In-flight requests per connection at which reading pauses. 1 is treated as 2, because a "
                  "follower's fetch waits for its next one."},

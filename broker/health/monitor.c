@@ -19,6 +19,8 @@ METRIC_GAUGE(stepped_down, "stepdown_broker_stepped_down",
              "1 while this broker has given up its leadership because it is unhealthy");
 METRIC_GAUGE(unreachable, "stepdown_unreachable_brokers",
              "Registered brokers that do not respond to this one");
+METRIC_GAUGE(slow_followers, "stepdown_slow_followers",
+             "Followers that hold this broker's producers back, or have left ISRs for that");
 
 struct health_monitor {
         struct health_options o;
@@ -118,6 +120,27 @@ static void examine_peers(struct health_monitor *m, struct findings *f, bool tic
         f->facts.isolation = (enum isolation)MAX(isolation_judge(members, n, m->o.broker_id), 0);
 }
 
+static void examine_followers(struct health_monitor *m, struct health_peers *ret_slow)
+{
+        size_t n;
+        const struct health_member *members = health_reports_members(m->health_reports, &n);
+
+        for (const struct health_member *b = members; b < members + n; b++) {
+                int64_t round_trip_us = peer_probes_round_trip_us(m->peers, b);
+
+                if (round_trip_us >= 0)
+                        m->ops.on_round_trip(b->id, round_trip_us, m->ops.userdata);
+                if (!m->ops.is_slow_follower(b->id, m->ops.userdata))
+                        continue;
+                health_peers_add(ret_slow, b->id);
+                if (!health_peers_contain(&m->status.slow_followers, b->id))
+                        slog_warning("follower-limits-producers",
+                                     "a follower is much slower than the others, and holds producers back; "
+                                     "it will leave the ISR if the minimum allows; repair its link or disk",
+                                     SL_INT("follower", b->id));
+        }
+}
+
 /* --- the cause --- */
 
 static void describe_links(const struct health_report *r, char out[CAUSE_ROOM])
@@ -166,6 +189,7 @@ static void set_status(struct health_monitor *m, const struct health_status *to)
                 metric_set(&m->gauges[i].metric, i == (int)to->state);
         metric_set(&stepped_down, to->stepped_down);
         metric_set(&unreachable, m->report.unreachable.n);
+        metric_set(&slow_followers, to->slow_followers.n);
 }
 
 static void log_change(const struct health_status *from, const struct health_status *to)
@@ -205,6 +229,7 @@ static void decide(struct health_monitor *m, bool tick)
         describe(m, &f, cause);
         *now = (struct health_status){.state = m->health.state, .stepped_down = m->health.stepped_down};
         text_copy(now->cause, sizeof(now->cause), cause);
+        examine_followers(m, &now->slow_followers);
         set_status(m, now);
         health_reports_publish(m->health_reports, &m->report);
         if (candidacy != m->health.candidacy)
@@ -268,6 +293,7 @@ static void register_metrics(struct health_monitor *m)
         }
         metrics_register(&stepped_down);
         metrics_register(&unreachable);
+        metrics_register(&slow_followers);
 }
 
 static int new_disk_probes(struct health_monitor *m)

@@ -26,6 +26,8 @@ struct health_replicas {
 
 struct health_ops {
         struct health_replicas (*count_replicas)(void *userdata);
+        void (*on_round_trip)(int32_t broker_id, int64_t round_trip_us, void *userdata);
+        bool (*is_slow_follower)(int32_t broker_id, void *userdata);
         void (*on_disk_error)(void *userdata); /* a probe has failed */
         /* After every decision, which is at least once per tick. @changed: the status differs. */
         void (*on_decided)(const struct health *h, const struct health_status *status, bool changed,

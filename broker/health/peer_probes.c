@@ -2,10 +2,13 @@
 
 #include <errno.h>
 
+#include "base/clock.h"
 #include "base/map.h"
 #include "client/kclient.h"
 #include "health/health_core.h"
 #include "wire/api_versions.h"
+
+#define ROUND_TRIPS 8 /* that are kept; the shortest of them has hardly waited behind other traffic */
 
 struct peer {
         struct peer_probes *all;
@@ -13,6 +16,8 @@ struct peer {
         struct kclient *client;
         bool in_flight, responded;
         int32_t silent_ticks;
+        int64_t sent_us, round_trips_us[ROUND_TRIPS];
+        size_t n_responses;
 };
 
 struct peer_probes {
@@ -47,6 +52,7 @@ static void on_response(int r, const void *response, struct arena *arena, void *
                 return;
         p->responded = true;
         p->silent_ticks = 0;
+        p->round_trips_us[p->n_responses++ % ROUND_TRIPS] = clock_mono_us() - p->sent_us;
         if (was_unreachable)
                 p->all->on_back(p->all->userdata);
 }
@@ -62,6 +68,7 @@ static void probe(struct peer *p, const struct health_member *m)
                 p->silent_ticks = MIN(p->silent_ticks + 1, HEALTH_TIMEOUT_TICKS);
         if (p->in_flight || (!p->client && kclient_new(p->all->loop, m->host, m->port, &o, &p->client) < 0))
                 return;
+        p->sent_us = clock_mono_us();
         p->in_flight = kclient_request(p->client, wire_api_find(KEY_API_VERSIONS), 0,
                                        &(struct api_versions_request){0}, timeout_ms, on_response, p) == 0;
         p->responded = !p->in_flight;
@@ -112,6 +119,19 @@ bool peer_probes_unreachable(const struct peer_probes *all, const struct health_
         const struct peer *p = find(all, m);
 
         return p && p->silent_ticks >= HEALTH_TIMEOUT_TICKS;
+}
+
+int64_t peer_probes_round_trip_us(const struct peer_probes *all, const struct health_member *m)
+{
+        const struct peer *p = find(all, m);
+        int64_t shortest_us = INT64_MAX;
+
+        /* The first probe includes the connection's handshakes. */
+        if (!p || p->n_responses < 2)
+                return -1;
+        for (size_t i = 0; i < MIN(p->n_responses, (size_t)ROUND_TRIPS); i++)
+                shortest_us = MIN(shortest_us, p->round_trips_us[i]);
+        return shortest_us;
 }
 
 int peer_probes_new(struct loop *loop, const char *client_id, int64_t tick_ms, loop_task_fn on_back,

@@ -16,3 +16,5 @@ struct peer_probes *peer_probes_free(struct peer_probes *all);
 void peer_probes_tick(struct peer_probes *all, const struct health_member *members, size_t n, int32_t self);
 /* Whether @m has not responded for HEALTH_TIMEOUT_TICKS in its current broker epoch. */
 bool peer_probes_unreachable(const struct peer_probes *all, const struct health_member *m);
+/* The shortest of the latest probes of @m; -1: too few have returned. */
+int64_t peer_probes_round_trip_us(const struct peer_probes *all, const struct health_member *m);

@@ -176,25 +176,48 @@ static struct fetch_part *find_favoured(const struct fetch_op *op, size_t limit,
         return next && *ret_bytes >= next->max_bytes ? next : NULL;
 }
 
+/* What each partition with more than a turn may add to it, so that a distant follower fills its link. Only
+ * the room that all the turns leave is shared out, so no partition waits longer for its own. */
+static size_t extra_for_distance(const struct fetch_op *op, size_t limit)
+{
+        size_t wanted = op->link ? (size_t)op->link->turn_bytes : 0, used = 0, n_longer = 0;
+
+        for (size_t i = 0; wanted > 0 && i < op->n_parts; i++) {
+                const struct fetch_part *part = op->parts[i];
+
+                used += MIN((size_t)part->state.bytes, part->max_bytes);
+                n_longer += (size_t)part->state.bytes > part->max_bytes;
+        }
+        wanted = MIN(wanted, limit);
+        return n_longer > 0 && wanted > used ? (wanted - used) / n_longer : 0;
+}
+
+static void read_turn(struct fetch_op *op, struct fetch_part *part, size_t turn_bytes, bool lease,
+                      size_t limit, struct reading *rd)
+{
+        size_t max_bytes = part->max_bytes;
+
+        part->max_bytes = turn_bytes;
+        read_part(op, part, lease, limit, rd);
+        part->max_bytes = max_bytes;
+}
+
 /* The favoured partition does not go first, because only the first may have a batch beyond the limits. */
 static void read_for_follower(struct fetch_op *op, bool lease, size_t limit, struct reading *rd)
 {
-        size_t favoured_bytes, i = 0;
+        size_t favoured_bytes, extra_bytes, i = 0;
         struct fetch_part *favoured = find_favoured(op, limit, &favoured_bytes);
 
         reserve_for_follower(op, lease, limit, &rd->r->records);
+        extra_bytes = extra_for_distance(op, limit);
         if (favoured) {
-                size_t max_bytes = favoured->max_bytes;
-
                 while (rd->n == 0 && op->parts[i] != favoured)
                         read_part(op, op->parts[i++], lease, limit, rd);
-                favoured->max_bytes = favoured_bytes;
-                read_part(op, favoured, lease, limit, rd);
-                favoured->max_bytes = max_bytes;
+                read_turn(op, favoured, favoured_bytes, lease, limit, rd);
         }
         for (; i < op->n_parts; i++)
                 if (op->parts[i] != favoured)
-                        read_part(op, op->parts[i], lease, limit, rd);
+                        read_turn(op, op->parts[i], op->parts[i]->max_bytes + extra_bytes, lease, limit, rd);
 }
 
 /* The first ration goes to the partitions in the order of the request. The second begins at an arbitrary one

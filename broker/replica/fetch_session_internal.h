@@ -52,9 +52,10 @@ struct fetch_session {
         struct list lru_node; /* owner's lock, with the next one */
         int64_t used_ms;
 
-        struct map *parts, *topics; /* who is busy: struct session_part, struct session_topic */
-        int64_t swept_ms;           /* likewise: the last sweep of all parts */
-        uint32_t swept_prompts;     /* likewise: `prompts` of that request */
+        struct map *parts, *topics;    /* who is busy: struct session_part, struct session_topic */
+        int64_t swept_ms;              /* likewise: the last sweep of all parts */
+        uint32_t swept_prompts;        /* likewise: `prompts` of that request */
+        struct link_response response; /* likewise: the last one to a follower */
 
         pthread_mutex_t lock; /* all of these */
         struct list places[N_PART_PLACES];
@@ -78,6 +79,11 @@ struct fetch_sessions {
 void session_part_note(struct fetch_session *s, struct session_part *sp);
 /* Alone with the session. */
 void session_parts_free(struct fetch_session *s);
+
+/* --- links.c --- */
+/* When @op begins, and when its response has been read. Only for the operation that the session serves. */
+void fetch_session_note_request(struct fetch_session *s, const struct fetch_op *op);
+void fetch_session_note_response(struct fetch_session *s, const struct fetch_op *op);
 
 /* --- fetch_session.c --- */
 /* One reference for the caller; NULL: out of memory. */

@@ -275,6 +275,7 @@ int fetch_session_begin(struct fetch_op *op)
         int64_t now_ms = clock_mono_ms();
         int r = 0;
 
+        fetch_session_note_request(s, op);
         for (size_t i = 0; i < op->n_forgotten; i++)
                 forget(s, &op->forgotten[i]);
         for (size_t i = 0; r == 0 && i < op->n_asked; i++)
@@ -373,6 +374,7 @@ static void put_back(struct fetch_session *s, struct session_part *sp, bool answ
 
 void fetch_session_end(struct fetch_session *s, struct fetch_op *op, bool answered)
 {
+        fetch_session_note_response(s, op);
         for (size_t i = 0; i < op->n_parts; i++)
                 put_back(s, container_of(op->parts[i], struct session_part, part), answered);
         op->n_parts = 0; /* they are the session's */

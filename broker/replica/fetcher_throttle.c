@@ -1,8 +1,9 @@
 /* The follower's side of the replication throttle (KIP-73).
  *
- * Throttled replicas that are not in sync share one lane per leader. That lane has one request in flight,
- * sends it when the token bucket allows, and asks for no more than the bucket holds. Records are paid for
- * when they arrive, so a leader that is slow or throttled itself withholds no tokens from the other leaders.
+ * Throttled replicas that a reassignment is adding, and that are not in sync yet, share one lane per leader.
+ * That lane has one request in flight, sends it when the token bucket allows, and asks for no more than the
+ * bucket holds. Records are paid for when they arrive, so a leader that is slow or throttled itself withholds
+ * no tokens from the other leaders.
  *
  * A replica is in sync when it has everything up to the leader's high watermark. Only a response tells the
  * high watermark, so a replica's first request is a probe: it is never delayed and asks for few bytes. */
@@ -17,7 +18,7 @@ static struct throttle *throttle_of(const struct fetcher *f)
 
 bool fetch_entry_is_throttled(const struct fetch_entry *e)
 {
-        return throttle_is_on(throttle_of(e->f)) &&
+        return throttle_is_on(throttle_of(e->f)) && e->p->adding &&
                atomic_load_explicit(&e->p->follower_throttled, memory_order_relaxed);
 }
 

@@ -14,7 +14,7 @@ static int add_partition(struct partition *p, enum tally_pass pass, struct follo
                 return 0;
         pthread_mutex_lock(&p->lock);
         if (p->role == REPLICA_LEADER)
-                r = follower_tally_add(t, pass, &p->topic_id, p->index, &p->leader, &p->uncommitted);
+                r = follower_tally_add(t, pass, &p->topic_id, p->index, &p->leader, &p->window.uncommitted);
         pthread_mutex_unlock(&p->lock);
         return r;
 }

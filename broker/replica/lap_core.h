@@ -16,7 +16,6 @@ struct lap {
 struct lap_result {
         int64_t began_ms;
         int64_t copied, written; /* records; `copied` is 0 unless a lap has ended */
-        bool is_bottleneck; /* set by the leader: every other member of the ISR was waiting for this one */
 };
 
 /* The follower fetches at @offset while the leader's log ends at @leader_end. */

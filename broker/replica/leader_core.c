@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "replica/contact_core.h"
 #include "wire/error.h"
 
 /* How long a replica that the controller refused (not alive, or draining: KAFKA-14140) is not proposed again.
@@ -13,6 +12,11 @@
 #define REFUSED_PAUSE_MS 1000
 /* Who has not fetched for so long, or has not kept up, is not about to join anything. */
 #define JOIN_WINDOW_MS 1000
+/* A slow follower is at the high watermark when it leaves. The producers need a moment to outrun it. */
+#define SLOW_PAUSE_MS 5000
+/* Bytes per second. A follower that has no other to be compared with is slow only if the default window takes
+ * it longer than a stop would wait. */
+#define LEAST_SPEED 650000
 
 static const struct {
         bool next[N_ISR_STATES];
@@ -217,8 +221,11 @@ static void start_replica(struct leader_replica *r, const struct leader_start *s
          * leader that has stood still knows nothing of that time. */
         if (before && before->in_isr && r->in_isr && s->now_ms - old->ticked_ms <= s->lag_max_ms)
                 r->last_caught_up_ms = before->last_caught_up_ms;
+        r->added = ids_contain(s->adding, s->n_adding, r->id);
         if (r->id == s->self)
                 r->leo = s->leo;
+        else if (s->links && r->id >= 0)
+                r->link = links_get(s->links, r->id);
 }
 
 int leader_begin(struct leader *l, const struct leader_start *s, struct leader_effects *ret)
@@ -346,16 +353,17 @@ void leader_on_tick(struct leader *l, int64_t now_ms, struct leader_effects *ret
         remove_stuck(l, now_ms, ret);
 }
 
-void leader_on_contacts(struct leader *l, const struct follower_contacts *contacts, int64_t now_ms)
-{
-        for (struct leader_replica *r = l->replicas; r < l->replicas + l->n_replicas; r++) {
-                int64_t last_ms = MAX(contact_last_ms(contacts, r->id), INT64_C(1));
-
-                r->absent_since_ms = r->id != l->self && now_ms - last_ms > l->lag_max_ms / 2 ? last_ms : 0;
-        }
-}
-
 /* --- events --- */
+
+/* When @r last fetched any partition, if that is long ago; else 0. */
+static int64_t absent_since_ms(const struct leader *l, const struct leader_replica *r, int64_t now_ms)
+{
+        int64_t fetched_ms = r->link ? MAX((int64_t)r->link->fetched_ms, INT64_C(1)) : now_ms;
+        /* A leader that has stood still could hear nobody. */
+        bool has_listened = now_ms - l->ticked_ms <= l->lag_max_ms;
+
+        return has_listened && now_ms - fetched_ms > l->lag_max_ms / 2 ? fetched_ms : 0;
+}
 
 void leader_on_append(struct leader *l, int64_t leo, int64_t now_ms, struct leader_effects *ret)
 {
@@ -367,18 +375,20 @@ void leader_on_append(struct leader *l, int64_t leo, int64_t now_ms, struct lead
          * about a partition in which nothing happens (KIP-227). */
         for (int32_t i = 0; i < l->n_replicas; i++) {
                 struct leader_replica *r = &l->replicas[i];
+                int64_t since_ms;
 
                 if (!r->in_isr || r->leo != l->leo || leo <= l->leo)
                         continue;
-                r->last_caught_up_ms = MAX(r->last_caught_up_ms, r->absent_since_ms ?: now_ms);
-                has_absentee |= r->absent_since_ms != 0;
+                since_ms = absent_since_ms(l, r, now_ms);
+                r->last_caught_up_ms = MAX(r->last_caught_up_ms, since_ms ?: now_ms);
+                has_absentee |= since_ms != 0;
         }
         l->leo = leo;
         self->leo = leo;
         maybe_advance_hw(l, now_ms, ret);
         /* A producer that waits for one partition writes to the next only afterwards, and must not wait for
          * the same follower in each of them. */
-        if (has_absentee && now_ms - l->ticked_ms <= l->lag_max_ms)
+        if (has_absentee)
                 remove_stuck(l, now_ms, ret);
 }
 
@@ -402,38 +412,48 @@ static void update_progress(const struct leader *l, struct leader_replica *r, co
         r->draining = f->draining;
         r->last_fetch_leader_leo = l->leo;
         r->last_fetch_ms = r->confirmed_ms = f->now_ms;
-        r->absent_since_ms = 0;
         r->sighting.owes_fetch = false;
         r->broker_epoch = f->broker_epoch; /* with the offset, from the same request (KAFKA-15221) */
 }
 
-/* Whether the high watermark waits for @r alone, and the ISR could do without it. */
-static bool is_bottleneck(const struct leader *l, const struct leader_replica *r, int64_t now_ms)
+/* The followers in the ISR that are twice as fast as @r. One that has fallen behind it has stopped since. */
+static int32_t count_faster(const struct leader *l, const struct leader_replica *r)
 {
-        for (int32_t i = 0; i < l->n_replicas; i++) {
-                const struct leader_replica *o = &l->replicas[i];
-                bool is_current = o->leo == l->leo || now_ms - o->last_caught_up_ms <= JOIN_WINDOW_MS;
+        int32_t n = 0;
 
-                if (o != r && o->in_isr && (o->leo <= r->leo || !is_current))
-                        return false;
-        }
-        return r->in_isr && leader_isr_size(l) > leader_effective_min_isr(l);
+        for (const struct leader_replica *o = l->replicas; o < l->replicas + l->n_replicas; o++)
+                n += o->in_isr && o->link && o->leo >= r->leo && o->link->speed > 2 * r->link->speed;
+        return n;
 }
 
-static void judge_lap(const struct leader *l, struct leader_replica *r, int64_t now_ms,
-                      struct lap_result *lap)
+bool leader_is_outpaced(const struct leader *l, const struct leader_replica *r)
 {
-        bool is_degraded;
+        if (!r->link || !r->link->is_full)
+                return false;
+        if (leader_isr_size(l) - r->in_isr == 1)
+                return r->link->speed < LEAST_SPEED;
+        return count_faster(l, r) > 0;
+}
 
-        if (lap->copied == 0)
+/* The write window lets any follower keep pace, by holding the producers to its speed. Failing writes are an
+ * outage, and a smaller ISR is not. */
+static void judge_speed(struct leader *l, struct leader_replica *r, const struct leader_fetch *f,
+                        struct leader_effects *ret)
+{
+        /* Once it has left the ISR it holds nobody back, but the operator still needs to know why it left. */
+        bool matters = r->in_isr ? f->producers_wait && r->leo < l->leo : r->link && r->link->slow_ms > 0;
+
+        if (!matters || !leader_is_outpaced(l, r))
                 return;
-        lap->is_bottleneck = is_bottleneck(l, r, now_ms);
-        /* The write window lets any follower keep pace, by holding the producers to its speed. That is too
-         * high a price for one that is slower than the others, and too slow for a stop to rely on. */
-        is_degraded = lap->is_bottleneck && now_ms - lap->began_ms > COPYING_PACE_LIMIT_MS;
-        /* A backlog of several fetches is no reason to leave the ISR, as long as it does not grow. */
-        if (r->in_isr && lap_kept_pace(lap) && !is_degraded)
-                r->last_caught_up_ms = MAX(r->last_caught_up_ms, lap->began_ms);
+        r->link->was_outpaced = true;
+        /* Below the minimum every write would fail, and with another slow follower none would gain. */
+        if (!r->in_isr || r->link->slow_ms < l->lag_max_ms || l->isr_state != ISR_STEADY ||
+            1 + count_faster(l, r) < leader_effective_min_isr(l))
+                return;
+        for (int32_t i = 0; i < l->n_replicas; i++)
+                l->replicas[i].in_proposal = l->replicas[i].in_isr && &l->replicas[i] != r;
+        r->propose_at_ms = f->now_ms + SLOW_PAUSE_MS;
+        propose(l, ret);
 }
 
 int leader_on_fetch(struct leader *l, const struct leader_fetch *f, struct leader_effects *ret)
@@ -454,7 +474,10 @@ int leader_on_fetch(struct leader *l, const struct leader_fetch *f, struct leade
         ret->start_moved = f->log_start > r->log_start;
         update_progress(l, r, f);
         ret->lap = lap_on_fetch(&r->lap, f->offset, l->leo, f->now_ms);
-        judge_lap(l, r, f->now_ms, &ret->lap);
+        /* A backlog of several fetches is no reason to leave the ISR, as long as it does not grow. */
+        if (r->in_isr && lap_kept_pace(&ret->lap))
+                r->last_caught_up_ms = MAX(r->last_caught_up_ms, ret->lap.began_ms);
+        judge_speed(l, r, f, ret);
         maybe_expand(l, r, f->now_ms, ret);
         maybe_advance_hw(l, f->now_ms, ret);
         return 0;

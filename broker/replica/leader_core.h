@@ -15,6 +15,7 @@
 
 #include "base/util.h"
 #include "replica/lap_core.h"
+#include "replica/link_core.h"
 #include "replica/sighting_core.h"
 
 enum isr_state { ISR_STEADY, ISR_PROPOSED, ISR_AWAITS_CONTROLLER, N_ISR_STATES };
@@ -26,17 +27,18 @@ struct leader_replica { /* the leader itself has one, too */
         bool assigned;    /* in the replica list; false: only named by the ISR (KAFKA-10301) */
         bool in_isr;      /* committed */
         bool in_proposal; /* in the proposed ISR while one is in flight */
+        bool added;       /* a reassignment is adding it */
         bool draining;    /* at the time of its latest fetch */
         int64_t leo, last_fetch_leader_leo, last_fetch_ms, last_caught_up_ms;
-        int64_t confirmed_ms;    /* when it last fetched in this leader epoch */
-        int64_t absent_since_ms; /* when it last fetched any partition, if that is long ago; else 0 */
-        int64_t log_start;       /* where its log begins, as it said last */
-        int64_t sent_from;       /* offset of the latest records that it was sent */
-        int64_t broker_epoch;    /* from its latest fetch, -1 unknown (KIP-903) */
-        int64_t proposed_epoch;  /* what that was when the proposal in flight was made */
-        int64_t propose_at_ms;   /* refused by the controller, and not proposed again before */
+        int64_t confirmed_ms;   /* when it last fetched in this leader epoch */
+        int64_t log_start;      /* where its log begins, as it said last */
+        int64_t sent_from;      /* offset of the latest records that it was sent */
+        int64_t broker_epoch;   /* from its latest fetch, -1 unknown (KIP-903) */
+        int64_t proposed_epoch; /* what that was when the proposal in flight was made */
+        int64_t propose_at_ms;  /* refused by the controller, or too slow: not proposed again before */
         struct sighting sighting;
         struct lap lap;
+        struct link *link; /* NULL: it is not measured */
 };
 
 struct leader {
@@ -68,8 +70,9 @@ struct leader_effects {
 
 struct leader_start {
         int32_t self, epoch, partition_epoch, min_isr;
-        const int32_t *replicas, *isr;
-        int32_t n_replicas, n_isr;
+        const int32_t *replicas, *isr, *adding;
+        int32_t n_replicas, n_isr, n_adding;
+        struct links *links; /* outlives the leader; NULL allowed */
         int64_t lag_max_ms, confirmation_ms, leo, hw, synced, now_ms;
         bool syncs, syncs_alone;
         bool was_leader; /* has not followed since @l began. What it knows of the followers' logs still holds
@@ -92,8 +95,9 @@ void leader_on_sync(struct leader *l, int64_t offset, int64_t now_ms, struct lea
 struct leader_fetch {
         int32_t follower_id;
         int64_t offset, log_start, broker_epoch, now_ms;
-        bool repeated; /* not said now, but by an earlier request of its session (KIP-227) */
-        bool draining; /* the controller has announced a drain of the follower's broker */
+        bool repeated;       /* not said now, but by an earlier request of its session (KIP-227) */
+        bool draining;       /* the controller has announced a drain of the follower's broker */
+        bool producers_wait; /* replication sets the speed of those with acks=all */
 };
 /* A follower asks for @offset, whose history agrees with ours (never call it for a diverging fetch:
  * KAFKA-13141). -ENOENT: not a replica of this partition. -ESTALE: sent in an earlier registration of the
@@ -115,9 +119,6 @@ bool leader_is_irreplaceable(const struct leader *l);
 
 /* Periodically, every lag_max_ms / 2: who fell behind leaves. */
 void leader_on_tick(struct leader *l, int64_t now_ms, struct leader_effects *ret);
-/* Before each tick. It lets the next append remove a follower that has long stopped fetching. */
-struct follower_contacts;
-void leader_on_contacts(struct leader *l, const struct follower_contacts *contacts, int64_t now_ms);
 
 /* The controller's answer to proposal number @proposal. @error: a Kafka code. */
 struct leader_isr_result {
@@ -138,6 +139,8 @@ int64_t leader_low_watermark(const struct leader *l, int64_t own);
 /* The offset that all replicas outside the ISR have reached; INT64_MAX if there are none. One that has not
  * fetched in this leader epoch, or neither for @absence_ms nor for the lag limit, does not count. */
 int64_t leader_shared_offset(const struct leader *l, int64_t absence_ms, int64_t now_ms);
+/* Whether @r copies all it can, which is less than half of what a follower in the ISR can. */
+bool leader_is_outpaced(const struct leader *l, const struct leader_replica *r);
 /* Whether the damaged replica on @follower_id may empty its log. */
 bool leader_can_spare(const struct leader *l, int32_t follower_id);
 /* For whom does the high watermark wait below @offset? Up to @max ids; returns how many. */

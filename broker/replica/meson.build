@@ -1,6 +1,6 @@
 replica_lib = static_library('replica', files(
         'erased_replicas.c', 'follower_report.c', 'follower_report_core.c', 'sighting_core.c', 'uncommitted_core.c',
-        'write_window.c', 'write_window_core.c',
+        'link_core.c', 'links.c', 'write_window.c', 'write_window_core.c',
         'backlog.c', 'fetcher_threads.c', 'fetch_disk_wait.c', 'partition_load.c', 'last_records.c',
         'fetch_allowance.c', 'fetch_answer.c', 'fetch_session.c', 'fetch_session_cache.c', 'fetch_session_parts.c', 'fetcher.c', 'fetcher_lane.c',
         'fate_core.c', 'partition_fate.c', 'replica_fate.c', 'fetcher_range.c', 'fetcher_throttle.c', 'follower_core.c', 'fresh_copy_core.c', 'internal_host.c', 'internal_log.c', 'leader_core.c',

@@ -70,7 +70,6 @@ void partition_set_role(struct partition *p, enum replica_role role)
                 note_refusal(p, KAFKA_NOT_LEADER_OR_FOLLOWER); /* by us or the leader before */
                 transfer_begin_term(&p->transfer, partition_log_end_offset(p->log));
                 write_window_begin_term(&p->window);
-                p->uncommitted = (struct uncommitted){0};
                 partition_log_limit_purge(p->log);
                 p->replaces_damage = false;
         }
@@ -299,6 +298,9 @@ static int begin_leading(struct partition *p, const struct partition_assignment 
                 .isr = a->isr,
                 .n_replicas = a->n_replicas,
                 .n_isr = a->n_isr,
+                .adding = a->adding_ids,
+                .n_adding = a->n_adding,
+                .links = p->env->links,
                 .lag_max_ms = p->env->lag_max_ms,
                 .confirmation_ms = p->env->confirmation_ms,
                 .leo = partition_log_end_offset(p->log),
@@ -516,9 +518,9 @@ void partition_append_locked(struct partition *p, log_append_fn *append, uint8_t
         partition_changed(p);
         if (!ret->is_unprotected)
                 p->leader.durable_end = ret->required_offset;
-        uncommitted_on_append(&p->uncommitted, p->hw, ret->required_offset, (int64_t)len,
-                              !ret->is_unprotected);
         leader_on_append(&p->leader, partition_log_end_offset(p->log), clock_mono_ms(), &e);
+        write_window_on_append(&p->window, &p->leader, p->env->window_bytes, ret->base_offset, (int64_t)len,
+                               !ret->is_unprotected);
         partition_take_effects(p, &e, effects);
 }
 
@@ -632,9 +634,6 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
                         note_failed_append(p, ret->error, data, len);
                 else if (acks != -1)
                         transfer_on_unprotected_append(&p->transfer, ret->required_offset);
-                else if (ret_effects->appended)
-                        write_window_on_append(&p->window, &p->leader, p->env->window_bytes, ret->base_offset,
-                                               (int64_t)len);
         }
         if (ret->error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER)
                 ret->error = judge_gap(p);

@@ -16,13 +16,11 @@
 #include "log/partition_log.h"
 #include "replica/fate_core.h"
 #include "replica/follower_core.h"
-#include "replica/contact_core.h"
 #include "replica/leader_core.h"
 #include "replica/purgatory.h"
 #include "replica/read_replica_core.h"
 #include "replica/replica_manager.h"
 #include "replica/transfer_core.h"
-#include "replica/uncommitted_core.h"
 #include "replica/write_window_core.h"
 #include "wire/source_report.h"
 
@@ -47,7 +45,7 @@ struct partition_env { /* the same for all partitions of a broker; outlives them
         _Atomic int32_t *n_loading;      /* partitions with `loading` set */
         _Atomic int64_t *abandoned;      /* see last_records_abandoned(). NULL allowed */
         _Atomic int64_t *transfer_ms;    /* see replica_manager_transfer_ms() */
-        struct follower_contacts contacts;
+        struct links *links;             /* NULL allowed */
         void *userdata;
 };
 
@@ -74,8 +72,8 @@ struct partition {
         /* Counts, under the lock, what a reader could notice: appends, moves of the HW or the log's ends,
          * role and epoch. Who finds the number it has seen before need not look again. */
         _Atomic uint32_t changes;
-        /* KIP-73, by the topic's settings: while we lead it, what goes to replicas that are not in sync
-         * counts, and while we follow it out of sync what we fetch. */
+        /* KIP-73, by the topic's settings: while we lead it, what goes to new replicas counts, and while we
+         * are such a replica what we fetch. */
         _Atomic bool leader_throttled, follower_throttled;
 
         pthread_mutex_t lock; /* all up to the next comment */
@@ -96,7 +94,6 @@ struct partition {
         int64_t rejected_producer_id, rejected_ms; /* of the latest invalid batch; 0 ms: none lately */
         struct leader leader;                      /* valid while role is LEADER */
         struct transfer transfer;                  /* likewise; inactive otherwise */
-        struct uncommitted uncommitted;            /* likewise */
         struct write_window window;                /* likewise, except for its reservations */
         int32_t *replicas, n_replicas;
         struct list loads;     /* see partition_load.c */
@@ -107,7 +104,7 @@ struct partition {
         bool syncs;            /* the topic wants every record synced before it is acknowledged */
         bool caught_up;        /* follower: reached the leader's HW since it follows */
         bool in_isr;           /* follower: as the controller last said */
-        bool adding;           /* a reassignment is adding this replica */
+        _Atomic bool adding;   /* a reassignment is adding this replica */
         bool loading;          /* leader: its coordinator is not serving yet */
         /* Follower: its damaged log was set aside, and it counts as damaged until it has caught up. */
         bool replaces_damage;
@@ -163,7 +160,7 @@ void partition_set_unclean_enabled(struct partition *p, bool enabled);
 struct partition_assignment {
         struct uuid topic_id;
         int32_t leader, leader_epoch, partition_epoch;
-        const int32_t *replicas, *isr;
+        const int32_t *replicas, *isr, *adding_ids;
         int32_t n_replicas, n_isr, n_adding;
         int32_t unclean_epoch; /* of the latest unclean election; 0: none known */
         bool adding;
@@ -282,6 +279,7 @@ struct partition_fetch_state {
         int64_t bytes;               /* that a read would find */
         bool sealed;                 /* they begin in a segment that no longer grows */
         bool cold;                   /* they are probably not cached, and @bytes is only a lower bound */
+        bool is_new_replica;         /* a reassignment is adding the follower, and it is not in the ISR yet */
         bool unbounded;              /* uncommitted_is_unbounded(), for a follower at the high watermark */
         enum load_state load;        /* of their first ones */
         struct dir_readers *readers; /* that would load them; NULL without any */

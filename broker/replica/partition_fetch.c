@@ -12,7 +12,6 @@
 #include "log/newest_batch.h"
 #include "log/segment.h"
 #include "replica/stale.h"
-#include "replica/write_window.h"
 #include "wire/error.h"
 #include "wire/record_batch.h"
 
@@ -108,15 +107,13 @@ static int16_t check_reader(const struct partition *p, const struct partition_fe
         return error;
 }
 
-/* Who is being added to the ISR is waited for by acks=all already. */
-static bool is_throttled(const struct partition *p, const struct partition_fetch *f)
+/* acks=all already waits for a replica whose admission to the ISR is proposed. */
+static bool is_new_replica(const struct partition *p, const struct partition_fetch *f)
 {
-        const struct leader_replica *r;
+        const struct leader_replica *r =
+                f->replica_id >= 0 ? leader_find_replica(&p->leader, f->replica_id) : NULL;
 
-        if (f->replica_id < 0 || !atomic_load_explicit(&p->leader_throttled, memory_order_relaxed))
-                return false;
-        r = leader_find_replica(&p->leader, f->replica_id);
-        return r && !r->in_isr && !r->in_proposal;
+        return r && r->added && !r->in_isr && !r->in_proposal;
 }
 
 static bool is_at_rest(const struct partition *p, const struct partition_fetch *f,
@@ -188,7 +185,10 @@ static void check_locked(struct partition *p, const struct partition_fetch *f, b
                 return;
         ret->hw = p->hw;
         ret->stable_offset = partition_log_stable_offset(p->log, p->hw);
-        ret->throttled = is_throttled(p, f);
+        ret->is_new_replica = is_new_replica(p, f);
+        /* Any other replica outside the ISR is missed: until it is back, the partition has none to spare. */
+        ret->throttled =
+                ret->is_new_replica && atomic_load_explicit(&p->leader_throttled, memory_order_relaxed);
         ret->source = partition_source_report(p, f);
         ret->log_start_offset = partition_log_start_offset(p->log);
         ret->error = check_history(p, f, ret);
@@ -216,7 +216,7 @@ static void check_locked(struct partition *p, const struct partition_fetch *f, b
                 count_bytes(p, f->offset, bound, ret);
         ret->sealed = ret->bytes > 0 && partition_log_spans_segments(p->log, f->offset, bound);
         if (f->replica_id >= 0 && f->offset >= p->hw && !ret->throttled)
-                ret->unbounded = uncommitted_is_unbounded(&p->uncommitted, f->offset);
+                ret->unbounded = uncommitted_is_unbounded(&p->window.uncommitted, f->offset);
         ret->at_rest = is_at_rest(p, f, ret);
 }
 
@@ -244,7 +244,8 @@ void partition_fetch_begin(struct partition *p, const struct partition_fetch *f,
                                           .broker_epoch = f->replica_epoch,
                                           .now_ms = now_ms,
                                           .repeated = f->repeated,
-                                          .draining = f->draining};
+                                          .draining = f->draining,
+                                          .producers_wait = write_window_is_saturated(&p->window, now_ms)};
 
                 p->leader.may_commit = partition_acts_alone(p, lease);
                 if (leader_on_fetch(&p->leader, &lf, &e) < 0)
@@ -252,7 +253,7 @@ void partition_fetch_begin(struct partition *p, const struct partition_fetch *f,
                 else
                         partition_take_effects(p, &e, ret_effects);
                 if (e.lap.copied > 0)
-                        partition_on_lap(p, f->replica_id, &e.lap, now_ms);
+                        write_window_on_lap(&p->window, &p->leader, f->replica_id, &e.lap, now_ms);
                 ret_effects->settled |= p->transfer.active || write_window_awaits_follower(&p->window);
                 ret->hw = p->hw;
                 ret->stable_offset = partition_log_stable_offset(p->log, p->hw);

@@ -74,7 +74,6 @@ void partition_tick(struct partition *p, int64_t now_ms, struct partition_effect
         pthread_mutex_lock(&p->lock);
         if (p->role == REPLICA_LEADER) {
                 p->leader.may_commit = partition_acts_alone(p, lease);
-                leader_on_contacts(&p->leader, &p->env->contacts, now_ms);
                 leader_on_tick(&p->leader, now_ms, &e);
                 ret->settled = !lease; /* producers that wait at a fenced leader must look for the new one */
                 ret->settled |= write_window_awaits_follower(&p->window);

@@ -349,8 +349,9 @@ static int op_new(struct replica_manager *m, const struct fetch_request *req, co
         op->throttled_ms = INT64_MAX;
         op->replica_id = call->version >= 15 ? req->replica_state.replica_id : req->replica_id;
         op->replica_epoch = call->version >= 15 ? req->replica_state.replica_epoch : -1;
-        if (op->replica_id >= 0)
-                contact_note(&m->env.contacts, op->replica_id, clock_mono_ms());
+        op->link = op->replica_id >= 0 ? links_get(&m->links, op->replica_id) : NULL;
+        if (op->link)
+                op->link->fetched_ms = clock_mono_ms();
         op->read_committed = op->replica_id < 0 && req->isolation_level == READ_COMMITTED;
         op->max_wait_ms = req->max_wait_ms;
         op->prompts = atomic_load(&m->follower_prompts);

@@ -38,6 +38,8 @@ struct replica_manager {
         struct log_manager *logs;
         struct metadata_cache *metadata;
         struct partition_env env;
+        pthread_mutex_t links_lock; /* for link_on_fetch() */
+        struct links links;
 
         struct loop *replication, *housekeeping, *cleaner, *flusher, *verification;
         struct verifier *verifier; /* on that loop, as is the next */

@@ -431,10 +431,12 @@ int replica_manager_new(const struct replica_options *o, const struct replica_op
                                         .went_offline = went_offline,
                                         .internal_changed = ops->internal_changed ? internal_changed : NULL,
                                         .damage_changed = damage_changed,
+                                        .links = &m->links,
                                         .n_loading = &m->n_loading,
                                         .transfer_ms = &m->transfer_ms,
                                         .abandoned = &m->abandoned,
                                         .userdata = m};
+        m->links_lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
         m->offline_task = (struct loop_task){.fn = on_offline, .userdata = m};
         m->disks_task = (struct loop_task){.fn = on_disks, .userdata = m};
         m->starts_task = (struct loop_task){.fn = replica_starts_on_task, .userdata = m};

@@ -140,6 +140,10 @@ void replica_manager_set_out_of_service(struct replica_manager *m, bool is_out);
 /* When this broker last took part in a planned transfer of its leadership (clock_mono_ms()); 0: never. [any
  * thread] */
 int64_t replica_manager_transfer_ms(struct replica_manager *m);
+
+/* See link_core.h. Neither takes a lock. */
+void replica_manager_set_round_trip(struct replica_manager *m, int32_t broker_id, int64_t round_trip_us);
+bool replica_manager_is_slow_follower(struct replica_manager *m, int32_t broker_id);
 /* A log directory returned an I/O error: write the checkpoints soon, which takes a failed directory out of
  * service even if no client writes to it. [any thread] */
 void replica_manager_check_dirs(struct replica_manager *m);

@@ -3,7 +3,6 @@
 #include <errno.h>
 
 #include "base/clock.h"
-#include "base/slog.h"
 #include "base/zalloc.h"
 #include "replica/partition_internal.h"
 #include "wire/error.h"
@@ -49,21 +48,6 @@ void partition_return_room(struct partition *p, int64_t bytes, struct partition_
         pthread_mutex_unlock(&p->lock);
         /* The write may have taken no room, or have been committed while its reservation still counted. */
         effects->settled = true;
-}
-
-void partition_on_lap(struct partition *p, int32_t follower_id, const struct lap_result *lap, int64_t now_ms)
-{
-        static struct slog_gate gate; /* one slow link affects many partitions */
-        int64_t suppressed;
-
-        write_window_on_lap(&p->window, &p->leader, follower_id, lap, now_ms);
-        if (write_window_finds_bottleneck(&p->window, &p->leader, follower_id, lap, now_ms) &&
-            slog_gate_pass(&gate, now_ms, &suppressed))
-                slog_warning("follower-limits-producers",
-                             "producers with acks=all are held to the speed of one follower; if they need "
-                             "more, repair its link or disk, or stop its broker",
-                             SL_STR("topic", p->topic), SL_INT("partition", p->index),
-                             SL_INT("follower", follower_id), SL_INT("suppressed", suppressed));
 }
 
 static bool wait_is_satisfied(struct delayed_op *base, const struct purgatory_key *hint)

@@ -2,7 +2,6 @@
  * the purgatory, and get room in the order of their arrival. Any thread. */
 #pragma once
 
-#include "replica/lap_core.h"
 #include "replica/partition.h"
 
 /* Whether a write with acks=all can go to partition_produce() now. That is also so if it would be rejected.
@@ -17,6 +16,3 @@ int partition_await_room(struct purgatory *in, struct partition *p, const struct
         must_check;
 /* After the write has been appended, rejected or dropped. Adds to @effects. */
 void partition_return_room(struct partition *p, int64_t bytes, struct partition_effects *effects);
-
-/* A follower has completed a lap. The caller holds the partition's lock. */
-void partition_on_lap(struct partition *p, int32_t follower_id, const struct lap_result *lap, int64_t now_ms);

@@ -22,20 +22,22 @@ void write_window_begin_term(struct write_window *w)
         *w = (struct write_window){.reserved_bytes = w->reserved_bytes};
 }
 
-/* Forgets the committed spans, and returns the size of the others. */
-static int64_t uncommitted_bytes(struct write_window *w, int64_t hw)
+static int64_t size_for_followers(const struct leader *l, int64_t limit_bytes)
 {
-        int64_t bytes = 0;
-        int kept = 0;
+        for (const struct leader_replica *r = l->replicas; r < l->replicas + l->n_replicas; r++)
+                if (r->in_isr && r->link)
+                        limit_bytes = MAX(limit_bytes, write_window_limit(r->link->turn_bytes));
+        return limit_bytes;
+}
 
-        for (int i = 0; i < w->n_spans; i++) {
-                if (w->spans[i].end_offset <= hw)
-                        continue;
-                bytes += w->spans[i].bytes;
-                w->spans[kept++] = w->spans[i];
-        }
-        w->n_spans = kept;
-        return bytes;
+static bool is_full(const struct write_window *w, const struct leader *l, int64_t limit_bytes)
+{
+        struct copying_backlog backlog = {0};
+
+        uncommitted_add_to(&w->uncommitted, l->hw, &backlog);
+        /* A lone leader's high watermark waits only for its disk, which gains from large syncs. */
+        return backlog.queued + w->reserved_bytes >= size_for_followers(l, limit_bytes) &&
+               leader_maximal_isr_size(l) > 1;
 }
 
 /* The follower that is being let in, or NULL. */
@@ -64,17 +66,14 @@ static bool outruns_rejoining(const struct write_window *w, const struct leader 
         return w->rejoin.written > (copied - others) / 2;
 }
 
-bool write_window_has_room(struct write_window *w, const struct leader *l, int64_t limit_bytes, int64_t bytes,
-                           int64_t now_ms)
+bool write_window_has_room(const struct write_window *w, const struct leader *l, int64_t limit_bytes,
+                           int64_t bytes, int64_t now_ms)
 {
-        /* A lone leader's high watermark waits only for its disk, which gains from large syncs. */
-        bool has_followers = leader_maximal_isr_size(l) > 1;
-        bool is_full = has_followers && uncommitted_bytes(w, l->hw) + w->reserved_bytes >= limit_bytes;
         /* It takes little from a rejoining follower, and would pay for the others at each of its partitions.
          */
         bool is_light = bytes < limit_bytes / LIGHT_DIVISOR;
 
-        return !is_full && (is_light || !outruns_rejoining(w, l, now_ms));
+        return !is_full(w, l, limit_bytes) && (is_light || !outruns_rejoining(w, l, now_ms));
 }
 
 void write_window_reserve(struct write_window *w, int64_t bytes)
@@ -89,19 +88,26 @@ void write_window_on_saturation(struct write_window *w, int64_t now_ms)
 }
 
 void write_window_on_append(struct write_window *w, const struct leader *l, int64_t limit_bytes,
-                            int64_t first_offset, int64_t bytes)
+                            int64_t first_offset, int64_t bytes, bool is_acks_all)
 {
-        bool extends_last;
+        assert(first_offset < l->leo);
+        uncommitted_on_append(&w->uncommitted, l->hw, l->leo, bytes, is_acks_all,
+                              size_for_followers(l, limit_bytes));
+        if (is_acks_all)
+                w->rejoin.written += l->leo - first_offset;
+}
 
-        (void)uncommitted_bytes(w, l->hw); /* frees the committed spans */
-        extends_last = w->n_spans == WRITE_WINDOW_SPANS ||
-                       (w->n_spans > 0 && w->spans[w->n_spans - 1].bytes < limit_bytes / WRITE_WINDOW_SPANS);
-        assert(first_offset < l->leo && (w->n_spans == 0 || w->spans[w->n_spans - 1].end_offset < l->leo));
-        if (!extends_last)
-                w->spans[w->n_spans++].bytes = 0;
-        w->spans[w->n_spans - 1].end_offset = l->leo;
-        w->spans[w->n_spans - 1].bytes += bytes;
-        w->rejoin.written += l->leo - first_offset;
+static bool deserves_way(const struct leader *l, const struct leader_replica *r, const struct lap_result *lap,
+                         int64_t took_ms)
+{
+        /* A steady producer that uses most of a link looks saturated too, but it leaves the rest free. */
+        bool gains_alone = lap->written < lap->copied - lap->copied / 10;
+        /* The producers pay for twice as long as a lap takes, so that must be bounded. */
+        bool is_too_far = took_ms > l->lag_max_ms;
+
+        /* The partition does not miss a new replica, which may be throttled. A slow follower would hold the
+         * producers to its own pace, first here and then in the ISR. */
+        return !r->in_isr && !r->added && !leader_is_outpaced(l, r) && !gains_alone && !is_too_far;
 }
 
 void write_window_on_lap(struct write_window *w, const struct leader *l, int32_t follower_id,
@@ -109,43 +115,16 @@ void write_window_on_lap(struct write_window *w, const struct leader *l, int32_t
 {
         const struct leader_replica *r = leader_find_replica(l, follower_id);
         int64_t took_ms = now_ms - lap->began_ms;
-        /* Producers that are not held back already would only fill their buffers, and then time out. */
-        bool is_saturated = now_ms < w->saturated_until_ms;
-        /* A steady producer that uses most of a link looks saturated too, but it leaves the rest free. */
-        bool gains_alone = lap->written < lap->copied - lap->copied / 10;
-        /* A slow follower would hold the producers to its own pace, first here and then in the ISR. */
-        bool is_slow = lap->written > lap->copied + lap->copied / 2;
-        /* The producers pay for twice as long as a lap takes, so that must be bounded. */
-        bool is_too_far = took_ms > l->lag_max_ms;
 
-        if (lap->copied == 0 || !r || r->in_isr || !is_saturated || gains_alone || is_slow || is_too_far ||
-            rejoining(w, l, now_ms))
+        /* Producers that are not held back already would only fill their buffers, and then time out. */
+        if (lap->copied == 0 || !r || !write_window_is_saturated(w, now_ms) || rejoining(w, l, now_ms) ||
+            !deserves_way(l, r, lap, took_ms))
                 return;
         w->rejoin.follower = follower_id;
         w->rejoin.until_ms = now_ms + 3 * took_ms + SILENCE_MS;
         w->rejoin.follower_end = r->leo;
         w->rejoin.leader_end = l->leo;
         w->rejoin.written = 0;
-}
-
-bool write_window_finds_bottleneck(struct write_window *w, const struct leader *l, int32_t follower_id,
-                                   const struct lap_result *lap, int64_t now_ms)
-{
-        bool holds_back = lap->is_bottleneck && now_ms < w->saturated_until_ms;
-        bool is_known = w->bottleneck.since_ms != 0 && w->bottleneck.follower == follower_id;
-
-        if (lap->copied == 0)
-                return false;
-        if (holds_back != is_known) {
-                w->bottleneck.follower = follower_id;
-                w->bottleneck.since_ms = holds_back ? now_ms : 0;
-                w->bottleneck.is_reported = false;
-                return false;
-        }
-        if (!holds_back || w->bottleneck.is_reported || now_ms - w->bottleneck.since_ms < l->lag_max_ms)
-                return false;
-        w->bottleneck.is_reported = true;
-        return true;
 }
 
 void write_window_on_tick(struct write_window *w, const struct leader *l, int64_t now_ms)

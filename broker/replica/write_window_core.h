@@ -10,20 +10,15 @@
  * outside the ISR only keeps pace with them, the window therefore admits half of what it copies, until it has
  * rejoined or its time is over.
  *
- * Invariant: the spans are in the order of the log, and `reserved_bytes` is never negative. */
+ * Invariant: `reserved_bytes` is never negative. */
 #pragma once
 
 #include "replica/leader_core.h"
-
-#define WRITE_WINDOW_SPANS 8
+#include "replica/uncommitted_core.h"
 
 /* Zeroed, it is empty. */
 struct write_window {
-        /* Records that were written with acks=all, and that the high watermark had not passed last time. */
-        struct {
-                int64_t end_offset, bytes;
-        } spans[WRITE_WINDOW_SPANS];
-        int n_spans;
+        struct uncommitted uncommitted;
         int64_t reserved_bytes;     /* of writes that have waited, and will be appended in a moment */
         int64_t saturated_until_ms; /* producers have been held back shortly before this */
         struct {
@@ -32,36 +27,32 @@ struct write_window {
                 int64_t leader_end, follower_end; /* when that began */
                 int64_t written;                  /* records with acks=all since */
         } rejoin;
-        struct {
-                int32_t follower;
-                int64_t since_ms; /* 0: the producers do not wait for a single follower */
-                bool is_reported;
-        } bottleneck;
 };
 
-/* The size of the window for followers that fetch @fetch_max_bytes at a time. */
+/* The size of the window for followers that fetch @fetch_max_bytes at a time. The functions below take
+ * it as @limit_bytes, and raise it for the larger turns of a distant follower. */
 int64_t write_window_limit(int32_t fetch_max_bytes);
 
 /* Leadership begins. Reservations stay, because their writes still return them. */
 void write_window_begin_term(struct write_window *w);
 /* Whether a write of @bytes with acks=all may be appended. A window that is not full admits any size. */
-bool write_window_has_room(struct write_window *w, const struct leader *l, int64_t limit_bytes, int64_t bytes,
-                           int64_t now_ms);
+bool write_window_has_room(const struct write_window *w, const struct leader *l, int64_t limit_bytes,
+                           int64_t bytes, int64_t now_ms);
 /* Keeps room for a write that has waited, so that later ones cannot overtake it. Negative: returns it. */
 void write_window_reserve(struct write_window *w, int64_t bytes);
 /* Producers of this partition are being held back. */
 void write_window_on_saturation(struct write_window *w, int64_t now_ms);
-/* A write with acks=all has extended the log from @first_offset to the leader's present log end. */
+static inline bool write_window_is_saturated(const struct write_window *w, int64_t now_ms)
+{
+        return now_ms < w->saturated_until_ms;
+}
+/* A write has extended the log from @first_offset to the leader's present log end. */
 void write_window_on_append(struct write_window *w, const struct leader *l, int64_t limit_bytes,
-                            int64_t first_offset, int64_t bytes);
+                            int64_t first_offset, int64_t bytes, bool is_acks_all);
 
 /* After leader_on_fetch(), with the lap that it reports. */
 void write_window_on_lap(struct write_window *w, const struct leader *l, int32_t follower_id,
                          const struct lap_result *lap, int64_t now_ms);
-/* Also after each lap. True once, when the producers have waited for this follower alone for as long as
- * replica.lag.time.max.ms: it stays in the ISR, so nothing else would name it. */
-bool write_window_finds_bottleneck(struct write_window *w, const struct leader *l, int32_t follower_id,
-                                   const struct lap_result *lap, int64_t now_ms);
 /* Whether room can appear although the high watermark stands still: with a fetch, or as time passes. */
 static inline bool write_window_awaits_follower(const struct write_window *w)
 {

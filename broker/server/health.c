@@ -18,6 +18,20 @@ static struct health_replicas count_replicas(void *userdata)
                 .damaged = replica_manager_n_damaged(s->replicas)};
 }
 
+static void on_round_trip(int32_t broker_id, int64_t round_trip_us, void *userdata)
+{
+        struct server *s = userdata;
+
+        replica_manager_set_round_trip(s->replicas, broker_id, round_trip_us);
+}
+
+static bool is_slow_follower(int32_t broker_id, void *userdata)
+{
+        struct server *s = userdata;
+
+        return replica_manager_is_slow_follower(s->replicas, broker_id);
+}
+
 static void on_disk_error(void *userdata)
 {
         struct server *s = userdata;
@@ -101,6 +115,8 @@ int server_new_health(struct server *s)
         const struct broker_config *c = s->config;
         struct server_health *h = &s->health;
         const struct health_ops ops = {.count_replicas = count_replicas,
+                                       .on_round_trip = on_round_trip,
+                                       .is_slow_follower = is_slow_follower,
                                        .on_disk_error = on_disk_error,
                                        .on_decided = on_decided,
                                        .on_cluster = on_cluster,

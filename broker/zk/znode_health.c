@@ -37,6 +37,8 @@ int znode_health_encode(const struct health_report *report, struct buf *out)
                 r = put_peers(out, "unreachable", &report->unreachable);
         if (r >= 0)
                 r = put_peers(out, "acknowledged", &report->acknowledged);
+        if (r >= 0 && s->slow_followers.n > 0)
+                r = put_peers(out, "slow_followers", &s->slow_followers);
         return r < 0 ? r : buf_append_str(out, "}");
 }
 
@@ -75,6 +77,8 @@ int znode_health_decode(const char *s, size_t len, struct health_report *ret)
                 r = take_peers(json_object_get(o, "unreachable"), &report.unreachable);
         if (r >= 0)
                 r = take_peers(json_object_get(o, "acknowledged"), &report.acknowledged);
+        if (r >= 0)
+                r = take_peers(json_object_get(o, "slow_followers"), &report.status.slow_followers);
         if (r < 0)
                 return r;
         *ret = report;

@@ -1,7 +1,7 @@
 /* /stepdown/health/N: the ephemeral znode in which broker N publishes its health. Pure.
  *
  *   {"version":1,"state":"isolated","stepped_down":true,"cause":"no response from brokers 1, 3",
- *    "unreachable":[1,3],"acknowledged":[]}
+ *    "unreachable":[1,3],"acknowledged":[],"slow_followers":[4]}
  *
  * A broker replaces its znode by deleting and creating it in one multi, so a watch on the parent's children
  * sees every change. Apache Kafka neither writes nor reads it. */
@@ -49,12 +49,6 @@ enum candidacy {
         CANDIDACY_IN_TURNS, /* no broker reaches all others, so each side needs the role at times */
 };
 
-struct health_status {
-        enum health_state state;
-        bool stepped_down;             /* it is sick, and asks the controller to move its leadership */
-        char cause[HEALTH_CAUSE_SIZE]; /* for people; "" when healthy or unknown */
-};
-
 struct health_peers {
         int32_t n, ids[HEALTH_PEERS_MAX];
 };
@@ -70,6 +64,13 @@ static inline void health_peers_add(struct health_peers *p, int32_t id)
         if (p->n < HEALTH_PEERS_MAX)
                 p->ids[p->n++] = id;
 }
+
+struct health_status {
+        enum health_state state;
+        bool stepped_down;                  /* it is sick, and asks the controller to move its leadership */
+        char cause[HEALTH_CAUSE_SIZE];      /* for people; "" when healthy or unknown */
+        struct health_peers slow_followers; /* much slower than its others (replica/link_core.h) */
+};
 
 struct health_report {
         struct health_status status;

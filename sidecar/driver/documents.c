@@ -123,8 +123,12 @@ static struct doc_health read_health(struct reader *r, const json_t *parent)
         const json_t *o = member(r, parent, "health", JSON_OBJECT);
         const char *state = text(r, o, "state");
         bool faulty = state[0] && strcmp(state, "healthy") != 0 && strcmp(state, "unknown") != 0;
+        struct doc_health h = {.fault = faulty ? state : NULL,
+                               .cause = text(r, o, "cause"),
+                               .stepped_down = flag(r, o, "stepped_down")};
 
-        return (struct doc_health){faulty ? state : NULL, text(r, o, "cause"), flag(r, o, "stepped_down")};
+        READ_LIST(r, o, "slow_followers", read_id, h.slow_followers);
+        return h;
 }
 
 static void read_partition(struct reader *r, const json_t *o, void *ret)

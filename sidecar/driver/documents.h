@@ -34,6 +34,7 @@ struct doc_health {
         const char *fault; /* the state, or NULL if it reports no fault */
         const char *cause;
         bool stepped_down;
+        struct doc_ids slow_followers;
 };
 
 struct doc_partition {

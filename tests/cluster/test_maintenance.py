@@ -3,7 +3,6 @@
 import unittest
 
 import cluster as c
-from browser import PageChecks
 from certificates import Authority
 from harness import PATIENT, DrainCase
 from rigs import maintenance as m
@@ -12,20 +11,13 @@ from tcp_proxy import PASS, REFUSE, Proxy
 TIER = "release"
 
 
-class Maintenance(m.ReturnChecks, m.ForecastChecks, PageChecks, DrainCase):
+class Maintenance(m.ReturnChecks, DrainCase):
     config = PATIENT | {"drain.slot.settle.ms": m.SETTLE_S * 1000}
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         cls.cluster.create_topic(m.TOPIC, m.PARTITIONS, 3, min_insync_replicas=2)
-
-    def check_other_views(self, _waiter, behind):
-        self.start_browser(self.dir, 900)
-        with self.browser:
-            self.browser.get(f"http://127.0.0.1:{behind.admin_port}/")
-            self.wait_text("#slot", "Broker 3", "MB behind, about")
-            self.screenshot()
 
 
 class ClientListener(DrainCase):

@@ -108,10 +108,10 @@ def blocking(links):
 
 
 @contextlib.contextmanager
-def slowing(brokers, bytes_per_second, followers=None):
+def slowing(brokers, bytes_per_second, followers=None, other_rates=None):
     """Limits the responses of each broker to each other one, or to each of @followers.
 
-    Packets below 512 bytes, such as probes, do not queue.
+    @other_rates maps followers to limits of their own. Packets below 512 bytes, such as probes, do not queue.
     """
 
     def tc(broker, *commands):
@@ -123,7 +123,8 @@ def slowing(brokers, bytes_per_second, followers=None):
         commands = ["qdisc add dev eth0 root handle 1: htb",
                     "filter add dev eth0 parent 1: protocol ip prio 1 u32 match u16 0 0xfe00 at 2 classid 1:"]
         for i, peer in enumerate(followers or brokers, 1):
-            commands += [f"class add dev eth0 parent 1: classid 1:{i} htb rate {bytes_per_second}bps quantum 1514",
+            rate = (other_rates or {}).get(peer, bytes_per_second)
+            commands += [f"class add dev eth0 parent 1: classid 1:{i} htb rate {rate}bps quantum 1514",
                          f"filter add dev eth0 parent 1: protocol ip prio 2 u32 match ip dst {peer.host} "
                          f"match ip sport {broker.settings['kafka']} 0xffff classid 1:{i}"]
         tc(broker, *commands)

@@ -60,6 +60,8 @@ COVERAGE = {
     "broker/*health*.[ch]": cluster("health"),
     "broker/server/descriptors* broker/server/turn_away*": cluster("resource_limits"),
     "broker/replica/fetch* broker/replica/uncommitted*": jobs("faults", "full_link"),
+    "broker/replica/link* broker/replica/write_window* broker/replica/leader_core* broker/replica/*throttle*":
+        jobs("faults", "flow"),
     "broker/replica/*": ["sim", *unit("replica/* api/*"), *cluster("basics recovery redirect replication waiting")],
     "broker/*transfer_core* broker/*/move* broker/replica/partition_ack.c": cluster("transfer paused_zookeeper"),
     "broker/crash/* broker/zk/*ticket* sidecar/crash_watch* broker/*/relapse_core* broker/*/leader_return*":

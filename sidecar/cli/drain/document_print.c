@@ -48,6 +48,9 @@ void print_fault(int32_t broker, const struct doc_health *health)
         if (health->fault)
                 printf("broker %d is unhealthy (%s)%s: %s\n", broker, health->fault,
                        health->stepped_down ? " and has stepped down" : "", health->cause);
+        for (size_t i = 0; i < health->slow_followers.n; i++)
+                printf("broker %d is a slow follower of broker %d: check its link and its disk\n",
+                       health->slow_followers.items[i], broker);
 }
 
 void print_demotions(const struct demotions *list, int32_t broker)

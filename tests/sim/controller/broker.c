@@ -1,5 +1,6 @@
 /* The life of a broker's process, as broker/server has it: its session, its registration and its end. */
 #include <assert.h>
+#include <string.h>
 
 #include "fake_zk.h"
 #include "world.h"
@@ -83,6 +84,18 @@ static struct health_replicas count_replicas(void *userdata)
         return (struct health_replicas){0};
 }
 
+/* No follower is distant. */
+static void on_round_trip(int32_t, int64_t, void *)
+{
+}
+
+static bool is_slow_follower(int32_t broker_id, void *userdata)
+{
+        struct broker *b = userdata;
+
+        return link_is_notably_slow(links_get(&b->links, broker_id), LAG_MAX_MS, time_ms);
+}
+
 static void on_decided(const struct health *h, const struct health_status *status, bool changed,
                        void *userdata)
 {
@@ -152,6 +165,8 @@ static int start_parts(struct broker *b)
                                                                    .zk = b->zk,
                                                                    .loop = b->health_loop},
                                           &(struct health_ops){.count_replicas = count_replicas,
+                                                               .on_round_trip = on_round_trip,
+                                                               .is_slow_follower = is_slow_follower,
                                                                .on_decided = on_decided,
                                                                .on_cluster = on_cluster,
                                                                .userdata = b},
@@ -171,6 +186,7 @@ void broker_start(struct broker *b)
         b->runs = true;
         b->is_stopping = b->has_stepped_down = b->cluster_stops = false;
         b->life++;
+        memset(&b->links, 0, sizeof(b->links));
         b->started_ms = time_ms;
         b->epoch = -1;
         b->first_epoch = b->controller_epoch = 0;

@@ -37,6 +37,7 @@ static void lead(struct broker *b, const order *o)
                                                          .n_replicas = o->replicas.n,
                                                          .isr = o->isr.items,
                                                          .n_isr = o->isr.n,
+                                                         .links = &b->links,
                                                          .lag_max_ms = LAG_MAX_MS,
                                                          .leo = r->end,
                                                          .hw = r->hw,
@@ -195,7 +196,7 @@ static void report_followers(struct broker *b, int64_t roll_call, struct arena *
                                 r = r
                                             ?: follower_tally_add(&t, pass, &world.topic_id, p,
                                                                   &b->replicas[p].m.leader,
-                                                                  &b->replicas[p].m.uncommitted);
+                                                                  &b->replicas[p].m.window.uncommitted);
         r = r ?: follower_tally_report(&t, a, ret);
         assert(r == 0);
         if (follower_tally_awaits_fetches(&t))

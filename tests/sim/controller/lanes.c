@@ -115,6 +115,11 @@ static int fill_entry(const struct lane *lane, int32_t partition, struct lane_en
         return n_large;
 }
 
+static struct link *link_of(const struct lane *lane)
+{
+        return links_get(&lane->leader->links, lane->follower->id);
+}
+
 static void on_wait_over(struct event *event)
 {
         struct lane *lane = container_of(event, struct lane, event);
@@ -123,6 +128,8 @@ static void on_wait_over(struct event *event)
         for_each_partition (p)
                 n_large += fill_entry(lane, p, &lane->entries[p]);
         lane->state = LANE_TO_FOLLOWER;
+        lane->response_life = lane->leader->life;
+        lane->response = link_on_send(link_of(lane), (int64_t)n_large * LARGE_BYTES, time_ms * 1000);
         event_schedule(event, &lane->follower->process,
                        1 + n_large * link_ms_per_large_record(lane->follower->id), on_response);
 }
@@ -143,7 +150,9 @@ static int64_t note_fetch(const struct lane *lane, int32_t partition, struct lan
                                                    .offset = e->offset,
                                                    .broker_epoch = lane->follower_epoch,
                                                    .now_ms = time_ms,
-                                                   .draining = b->draining[lane->follower->id]},
+                                                   .draining = b->draining[lane->follower->id],
+                                                   .producers_wait =
+                                                           write_window_is_saturated(&r->m.window, time_ms)},
                             &effects) < 0) {
                 e->error = KAFKA_UNKNOWN_LEADER_EPOCH;
                 return RETRY_MS;
@@ -160,6 +169,11 @@ static void on_request(struct event *event)
 
         if (!lane->leader->runs || !link_works(lane->follower->id, lane->leader->id))
                 return;
+        link_of(lane)->fetched_ms = time_ms;
+        if (lane->response_life == lane->leader->life)
+                link_on_fetch(link_of(lane), &lane->response, (struct link_limits){.lag_max_ms = LAG_MAX_MS},
+                              time_ms * 1000);
+        lane->response = (struct link_response){0};
         for_each_partition (p)
                 if (lane->entries[p].is_used)
                         wait_ms = MIN(wait_ms, note_fetch(lane, p, &lane->entries[p]));

@@ -5,8 +5,7 @@
 #include "wire/error.h"
 #include "world.h"
 
-#define WINDOW_RECORDS      8
-#define LARGE_BYTES         1000000
+#define WINDOW_BYTES        (INT64_C(8) * LARGE_BYTES)
 #define SMALL_BYTES         100
 #define PROPOSAL_TIMEOUT_MS 5000
 #define PROPOSAL_RETRY_MS   200
@@ -29,7 +28,6 @@ void replica_set_role(struct broker *b, int32_t partition, enum role role)
         if (role == ROLE_LEADER && r->m.role != ROLE_LEADER) {
                 transfer_begin_term(&r->m.transfer, r->end);
                 write_window_begin_term(&r->m.window);
-                r->m.uncommitted = (struct uncommitted){0};
                 r->m.unanswered = r->end;
         }
         if (role != ROLE_LEADER) {
@@ -223,12 +221,10 @@ void replica_produce(struct broker *b, int32_t partition, bool is_acks_all, bool
                                            .is_acks_all = is_acks_all};
         r->m.leader.may_commit = true;
         leader_on_append(&r->m.leader, r->end, time_ms, &e);
-        if (is_acks_all)
-                write_window_on_append(&r->m.window, &r->m.leader, WINDOW_RECORDS, r->end - 1, is_large);
-        else
+        write_window_on_append(&r->m.window, &r->m.leader, WINDOW_BYTES, r->end - 1,
+                               is_large ? LARGE_BYTES : SMALL_BYTES, is_acks_all);
+        if (!is_acks_all)
                 transfer_on_unprotected_append(&r->m.transfer, r->end);
-        uncommitted_on_append(&r->m.uncommitted, r->hw, r->end, is_large ? LARGE_BYTES : SMALL_BYTES,
-                              is_acks_all);
         replica_perform(b, partition, &e);
         lanes_wake(b);
 }
@@ -239,7 +235,7 @@ void replica_saturate(struct broker *b, int32_t partition)
 
         /* Alone in its ISR, a leader would accept any number. */
         for (int i = 0; i < 2 && accepts(b, partition, true); i++) {
-                if (write_window_has_room(&r->m.window, &r->m.leader, WINDOW_RECORDS, 1, time_ms))
+                if (write_window_has_room(&r->m.window, &r->m.leader, WINDOW_BYTES, LARGE_BYTES, time_ms))
                         replica_produce(b, partition, true, true);
                 else
                         write_window_on_saturation(&r->m.window, time_ms);

@@ -13,7 +13,6 @@
 #include "events.h"
 #include "health/monitor.h"
 #include "replica/transfer_core.h"
-#include "replica/uncommitted_core.h"
 #include "replica/write_window_core.h"
 
 #define BROKERS_MAX    4
@@ -54,17 +53,20 @@ struct replica {
                 struct leader leader;
                 struct transfer transfer;
                 struct write_window window;
-                struct uncommitted uncommitted;
                 int32_t unanswered; /* the first offset whose producer may still await a response */
         } m;
 };
 
 /* A follower's fetch session with one leader. */
+#define LARGE_BYTES 1000000 /* of a record that takes a link some time */
+
 struct lane {
         struct broker *follower, *leader;
         enum { LANE_IDLE, LANE_TO_LEADER, LANE_HELD, LANE_TO_FOLLOWER } state;
         struct event event;
         int64_t follower_epoch;
+        struct link_response response;
+        uint32_t response_life; /* of the leader that sent it */
         struct lane_entry {
                 bool is_used;
                 int32_t leader_epoch, offset, last_epoch;
@@ -88,6 +90,7 @@ struct broker {
         struct zk *zk;
         struct controller *controller;
         struct health_monitor *monitor;
+        struct links links;
         struct event tick, registration;
         struct replica replicas[PARTITIONS_MAX];
         struct lane lanes[BROKERS_MAX + 1]; /* by leader */

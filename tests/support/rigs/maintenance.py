@@ -50,7 +50,7 @@ def leaders_owed(viewer, node):
 
 
 def throttle(cluster, nodes, bytes_per_second):
-    """As kafka-reassign-partitions does. It affects only replicas that are out of sync."""
+    """As kafka-reassign-partitions does. Only Apache Kafka applies it to a restarted broker."""
     def alter(entity, name, key, value):
         settings = ",".join(f"{side}.replication.throttled.{key}={value}" for side in ("leader", "follower"))
         cluster.client("configs", "alter", entity, name, "--add-config", settings, "--bootstrap", nodes[0].address,
@@ -130,6 +130,10 @@ class ForecastChecks:
 
         return c.wait_for(f"the forecast is {phase}, {state}", status, 180, 0.5)
 
+    def limit_catch_up(self, _behind, bytes_per_second):
+        throttle(self.cluster, self.cluster.brokers, bytes_per_second)
+        self.addCleanup(throttle, self.cluster, self.cluster.brokers, 10**12)
+
     def check_other_views(self, _waiter, _behind):
         """Called while the catch-up is moving."""
 
@@ -137,8 +141,7 @@ class ForecastChecks:
         # Only a stop with a deadline says when it is forced.
         self.enterContext(mock.patch.dict(os.environ, STEPDOWN_SIDECAR_DEADLINE_POLICY="proceed"))
         viewer, waiter, behind = self.cluster.brokers
-        throttle(self.cluster, self.cluster.brokers, 500_000)
-        self.addCleanup(throttle, self.cluster, self.cluster.brokers, 10**12)
+        self.limit_catch_up(behind, 500_000)
         end_stop(begin_stop(behind))
         behind.stop()
         write([viewer, waiter], 120)

@@ -281,6 +281,10 @@ int16_t lai(struct node *n, const struct lai *l)
         s.leader = l->leader;
         s.leader_epoch = l->epoch;
         s.partition_epoch = l->partition_epoch;
+        s.adding_replicas.items = (int32_t *)(uintptr_t)&l->added;
+        s.report_log = l->ret_report;
+        s.in_sync_epoch = l->in_sync_epoch;
+        s.adding_replicas.n = l->added != 0;
         s.transfers = l->successor != 0;
         s.successor = l->successor;
         s.replicas.items = (int32_t *)(uintptr_t)(l->replicas ? l->replicas : three);
@@ -301,6 +305,8 @@ int16_t lai(struct node *n, const struct lai *l)
         arena_init(&a, 0);
         assert_int_equal(replica_manager_leader_and_isr(n->rm, &req, 7, &a, &resp), 0);
         error = resp.error_code ? resp.error_code : resp.topics.items[0].partition_errors.items[0].error_code;
+        if (l->ret_report)
+                *l->ret_report = resp.topics.items[0].partition_errors.items[0].log;
         arena_done(&a);
         return error;
 }

@@ -63,7 +63,10 @@ struct lai {
         int32_t controller_epoch;
         int64_t broker_epoch;
         uint16_t leader_port; /* of its listener on loopback; 0: none */
-        int32_t successor;    /* of a transfer; 0: there is none */
+        int64_t in_sync_epoch;
+        struct log_report *ret_report; /* asks for one */
+        int32_t added;                 /* the replica that a reassignment is adding; 0: none */
+        int32_t successor;             /* of a transfer; 0: there is none */
 };
 /* One LeaderAndIsr for one partition; the partition's error (or the request's). */
 int16_t lai(struct node *n, const struct lai *l);

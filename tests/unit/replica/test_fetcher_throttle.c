@@ -25,6 +25,7 @@ static struct lai leader_alone(struct pair *t, int32_t partition)
 
         l.isr = both;
         l.n_isr = 1;
+        l.added = 2;
         return l;
 }
 

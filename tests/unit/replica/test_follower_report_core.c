@@ -53,7 +53,7 @@ static void write_records(int p, int64_t n, int64_t bytes, bool is_acks_all)
         struct leader *l = &partitions[p].leader;
         struct leader_effects e;
 
-        uncommitted_on_append(&partitions[p].uncommitted, l->hw, l->leo + n, bytes, is_acks_all);
+        uncommitted_on_append(&partitions[p].uncommitted, l->hw, l->leo + n, bytes, is_acks_all, 2500000);
         leader_on_append(l, l->leo + n, now_ms, &e);
 }
 

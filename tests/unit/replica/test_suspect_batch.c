@@ -94,6 +94,19 @@ static void the_suspect_batch_does_not_count_in_an_election(void **state)
         assert_int_equal(report.high_watermark, TRUSTED_END);
 }
 
+static void a_log_with_a_suspect_batch_is_not_reported_as_intact(void **state)
+{
+        struct node *n = *state;
+        struct log_report report;
+        const struct lai asking = {.leader = -1, .epoch = 2, .in_sync_epoch = 7, .ret_report = &report};
+
+        /* It has lost nothing since this registration, so only the suspicion can count against it. */
+        log_manager_add_broker_epoch(n->logs, asking.in_sync_epoch);
+        assert_int_equal(log_manager_integrity(n->logs, TOPIC, 0, asking.in_sync_epoch), LOG_INTACT);
+        assert_int_equal(lai(n, &asking), KAFKA_NONE);
+        assert_int_equal(report.integrity, LOG_UNVERIFIED);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -103,6 +116,7 @@ int main(void)
                 T(a_leader_serves_the_suspect_batch_without_its_followers),
                 T(a_follower_keeps_what_it_has_stored_since),
                 T(the_suspect_batch_does_not_count_in_an_election),
+                T(a_log_with_a_suspect_batch_is_not_reported_as_intact),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

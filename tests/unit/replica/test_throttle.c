@@ -1,4 +1,4 @@
-/* KIP-73, the leader's side, over real logs: broker 1 leads, 2 is in sync, 3 is not. */
+/* KIP-73, the leader's side, over real logs: broker 1 leads, 2 is in sync, and 3 is being added. */
 #include "base/clock.h"
 #include "replica_testing.h"
 
@@ -13,7 +13,8 @@ static int setup(void **state)
         assert_non_null(n);
         node_init(n, 1);
         node_start(n);
-        assert_int_equal(lai(n, &(struct lai){.leader = 1, .epoch = 5, .isr = isr, .n_isr = 2}), KAFKA_NONE);
+        assert_int_equal(lai(n, &(struct lai){.leader = 1, .epoch = 5, .isr = isr, .n_isr = 2, .added = 3}),
+                         KAFKA_NONE);
         outcome_init(&o);
         produce_to(n, TOPIC, 0, 1, 0, &(struct batch){.value_bytes = 5000}, &o);
         outcome_done(&o);
@@ -47,6 +48,23 @@ static void only_who_is_not_in_sync_is_held_back(void **state)
         assert_int_equal(given(n, 3), 0);
         throttle(n, "0:1", MANY);
         assert_true(given(n, 3) > 5000);
+}
+
+static void an_original_replica_returns_at_full_speed(void **state)
+{
+        static const int32_t alone[] = {1};
+        struct node *n = *state;
+
+        assert_int_equal(lai(n, &(struct lai){.leader = 1,
+                                              .epoch = 5,
+                                              .partition_epoch = 1,
+                                              .isr = alone,
+                                              .n_isr = 1,
+                                              .added = 3}),
+                         KAFKA_NONE);
+        throttle(n, "*", 0);
+        assert_true(given(n, 2) > 5000);
+        assert_int_equal(given(n, 3), 0);
 }
 
 static void only_what_the_topic_names_is_held_back(void **state)
@@ -121,6 +139,7 @@ int main(void)
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, setup, node_teardown)
         const struct CMUnitTest tests[] = {
                 TEST(only_who_is_not_in_sync_is_held_back),
+                TEST(an_original_replica_returns_at_full_speed),
                 TEST(only_what_the_topic_names_is_held_back),
                 TEST(a_batch_larger_than_the_rate_gets_through),
                 TEST(a_request_that_is_held_back_ends_soon),

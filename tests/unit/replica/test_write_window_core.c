@@ -1,4 +1,5 @@
-/* The write window and the laps, driven together with the leader's core as a partition drives them. */
+/* The write window, the laps and the links, driven together with the leader's core as a partition drives
+ * them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,7 +8,6 @@
 
 #include <cmocka.h>
 
-#include "replica/contact_core.h"
 #include "replica/write_window_core.h"
 
 #define LIMIT      2500
@@ -18,7 +18,8 @@
 static struct leader l;
 static struct write_window w;
 static int64_t now_ms;
-static int n_reports[4]; /* of a bottleneck, by broker */
+static struct links links;
+static struct link_response responses[4]; /* by broker */
 
 static int lead(int32_t n_isr, int64_t leo)
 {
@@ -27,7 +28,8 @@ static int lead(int32_t n_isr, int64_t leo)
 
         now_ms = 1;
         w = (struct write_window){0};
-        memset(n_reports, 0, sizeof(n_reports));
+        memset(&links, 0, sizeof(links));
+        memset(responses, 0, sizeof(responses));
         leader_done(&l);
         return leader_begin(&l,
                             &(struct leader_start){.self = 1,
@@ -36,6 +38,7 @@ static int lead(int32_t n_isr, int64_t leo)
                                                    .n_replicas = 3,
                                                    .isr = ids,
                                                    .n_isr = n_isr,
+                                                   .links = &links,
                                                    .lag_max_ms = LAG_MAX_MS,
                                                    .leo = leo,
                                                    .hw = leo,
@@ -66,21 +69,31 @@ static void append_unprotected(int64_t records)
 static void append(int64_t records, int64_t bytes)
 {
         append_unprotected(records);
-        write_window_on_append(&w, &l, LIMIT, l.leo - records, bytes);
+        write_window_on_append(&w, &l, LIMIT, l.leo - records, bytes, true);
 }
 
+/* A record stands for 10,000 bytes on the links, so a batch per FETCH_MS is 2.5 MB/s. */
 static void fetch(int32_t follower, int64_t offset)
 {
+        const struct leader_replica *r = leader_find_replica(&l, follower);
+        const struct leader_fetch f = {.follower_id = follower,
+                                       .offset = MIN(offset, l.leo),
+                                       .now_ms = now_ms,
+                                       .producers_wait = write_window_is_saturated(&w, now_ms)};
         struct leader_effects e;
 
-        assert_int_equal(leader_on_fetch(&l,
-                                         &(struct leader_fetch){.follower_id = follower,
-                                                                .offset = MIN(offset, l.leo),
-                                                                .now_ms = now_ms},
-                                         &e),
-                         0);
+        r->link->fetched_ms = now_ms;
+        responses[follower].bytes = r->leo < 0 ? 0 : (f.offset - r->leo) * 10000;
+        link_on_fetch(r->link, &responses[follower], (struct link_limits){LAG_MAX_MS, 4 * BATCH},
+                      now_ms * 1000);
+        assert_int_equal(leader_on_fetch(&l, &f, &e), 0);
         write_window_on_lap(&w, &l, follower, &e.lap, now_ms);
-        n_reports[follower] += write_window_finds_bottleneck(&w, &l, follower, &e.lap, now_ms);
+        responses[follower] = link_on_send(r->link, 0, now_ms * 1000);
+}
+
+static bool is_reported(int32_t follower)
+{
+        return link_is_notably_slow(links_get(&links, follower), LAG_MAX_MS, now_ms);
 }
 
 static int64_t end_of(int32_t follower)
@@ -176,50 +189,122 @@ static void a_follower_with_a_constant_backlog_stays_in_sync(void **state)
         assert_false(proposes());
 }
 
-/* Producers fill the window, and each follower copies one batch whenever its period has passed. */
-static void run_with_periods(int64_t period_2_ms, int64_t period_3_ms)
+/* The follower takes @period_ms for a batch, and waits at the leader while it has all of them. */
+static void copy_every(int32_t follower, int64_t period_ms)
 {
-        for (int64_t t = 0; t < 4 * LAG_MAX_MS && !proposes(); t += FETCH_MS, now_ms += FETCH_MS) {
+        const struct leader_replica *r = leader_find_replica(&l, follower);
+
+        if (r->leo == l.leo)
+                responses[follower] = link_on_send(r->link, 0, (now_ms + FETCH_MS) * 1000);
+        else if (now_ms - responses[follower].sent_us / 1000 >= period_ms)
+                fetch(follower, end_of(follower) + 10);
+}
+
+/* Until the leader proposes a change of the ISR, or @ms have passed. */
+static void run_with_periods(int64_t period_2_ms, int64_t period_3_ms, int64_t ms)
+{
+        for (int64_t until_ms = now_ms + ms; now_ms < until_ms && !proposes(); now_ms += FETCH_MS) {
                 saturate();
-                if (t % period_2_ms == 0)
-                        fetch(2, end_of(2) + 10);
-                if (t % period_3_ms == 0)
-                        fetch(3, end_of(3) + 10);
+                copy_every(2, period_2_ms);
+                copy_every(3, period_3_ms);
         }
 }
 
-static void a_degraded_follower_leaves_the_isr_although_the_window_lets_it_keep_pace(void **state)
+static void a_slow_follower_is_reported_and_then_leaves_the_isr(void **state)
 {
+        static const int64_t periods_ms[] = {3 * FETCH_MS, 1000, 4000};
+
         (void)state;
-        assert_int_equal(lead(3, 0), 0);
-        run_with_periods(FETCH_MS, 4000);
-        assert_in_range(now_ms, LAG_MAX_MS, LAG_MAX_MS + 4000);
-        assert_true(leader_find_replica(&l, 2)->in_proposal);
-        assert_false(leader_find_replica(&l, 3)->in_proposal);
+        for (size_t i = 0; i < ARRAY_SIZE(periods_ms); i++) {
+                assert_int_equal(lead(3, 0), 0);
+                l.min_isr = 2;
+                run_with_periods(FETCH_MS, periods_ms[i], LAG_MAX_MS - 1000);
+                assert_true(is_reported(3) && !is_reported(2) && !proposes());
+                run_with_periods(FETCH_MS, periods_ms[i], LAG_MAX_MS);
+                assert_in_range(now_ms, LAG_MAX_MS, LAG_MAX_MS + 5000 + 2 * periods_ms[i]);
+                assert_true(leader_find_replica(&l, 2)->in_proposal);
+                assert_false(leader_find_replica(&l, 3)->in_proposal);
+        }
 }
 
-static void slow_followers_stay_if_they_are_equally_slow_or_needed(void **state)
+static void a_follower_that_has_left_as_slow_neither_rejoins_nor_holds_the_producers(void **state)
+{
+        static const int32_t isr[] = {1, 2};
+        struct leader_effects e;
+        int64_t from;
+
+        (void)state;
+        assert_int_equal(lead(3, 0), 0);
+        run_with_periods(FETCH_MS, 3 * FETCH_MS, 2 * LAG_MAX_MS);
+        leader_on_isr_result(
+                &l,
+                &(struct leader_isr_result){.proposal = l.proposal, .isr = isr, .n_isr = 2, .now_ms = now_ms},
+                &e);
+        from = l.leo;
+        run_with_periods(FETCH_MS, 3 * FETCH_MS, LAG_MAX_MS);
+        assert_true(is_reported(3) && !proposes());
+        assert_true(l.leo - from >= (LAG_MAX_MS - 1000) / FETCH_MS * 10);
+}
+
+static void followers_stay_if_they_are_similarly_slow_or_needed(void **state)
 {
         (void)state;
         assert_int_equal(lead(3, 0), 0);
-        run_with_periods(4000, 4000);
-        assert_false(proposes());
-        assert_int_equal(n_reports[2] + n_reports[3], 0);
+        run_with_periods(2400, 4000, 4 * LAG_MAX_MS);
+        assert_false(proposes() || is_reported(2) || is_reported(3));
 
         assert_int_equal(lead(3, 0), 0);
         l.min_isr = 3;
-        run_with_periods(FETCH_MS, 4000);
-        assert_false(proposes());
+        run_with_periods(FETCH_MS, 4000, 4 * LAG_MAX_MS);
+        assert_true(!proposes() && is_reported(3));
 }
 
-static void a_distant_follower_stays_in_sync_and_is_reported_once(void **state)
+static void a_sole_follower_leaves_only_if_it_is_very_slow(void **state)
+{
+        (void)state;
+        for (int64_t period_ms = 3 * FETCH_MS; period_ms <= 5 * FETCH_MS; period_ms += 2 * FETCH_MS) {
+                assert_int_equal(lead(2, 0), 0);
+                for (; now_ms < 2 * LAG_MAX_MS && !proposes(); now_ms += FETCH_MS) {
+                        saturate();
+                        copy_every(2, period_ms);
+                }
+                assert_int_equal(proposes(), period_ms == 5 * FETCH_MS);
+        }
+}
+
+static void a_slow_follower_stays_while_no_producer_waits_for_it(void **state)
 {
         (void)state;
         assert_int_equal(lead(3, 0), 0);
-        run_with_periods(FETCH_MS, 5 * FETCH_MS);
-        assert_false(proposes());
-        assert_int_equal(n_reports[2], 0);
-        assert_int_equal(n_reports[3], 1);
+        append(10, BATCH);
+        for (; now_ms < 4 * LAG_MAX_MS; now_ms += FETCH_MS) {
+                if (l.leo - l.hw < 20)
+                        append(10, BATCH);
+                copy_every(2, FETCH_MS);
+                copy_every(3, 1000);
+                assert_false(proposes() || is_reported(3));
+        }
+}
+
+static void a_follower_that_has_stopped_outpaces_no_other(void **state)
+{
+        (void)state;
+        assert_int_equal(lead(3, 0), 0);
+        run_with_periods(FETCH_MS, 1000, LAG_MAX_MS / 2);
+        assert_true(leader_is_outpaced(&l, leader_find_replica(&l, 3)));
+        append_unprotected(10);
+        fetch(3, l.leo);
+        assert_false(leader_is_outpaced(&l, leader_find_replica(&l, 3)));
+}
+
+static void a_distant_follower_is_not_slow_and_gets_a_larger_window(void **state)
+{
+        (void)state;
+        assert_int_equal(lead(3, 0), 0);
+        links_get(&links, 3)->round_trip_us = 4 * FETCH_MS * 1000;
+        run_with_periods(FETCH_MS, 5 * FETCH_MS, 4 * LAG_MAX_MS);
+        assert_false(proposes() || is_reported(3));
+        assert_true(l.leo - l.hw >= 90);
 }
 
 static void a_follower_that_has_stopped_leaves_the_isr(void **state)
@@ -319,10 +404,18 @@ static void expect_full_speed(int64_t backlog_ms, int64_t records, int64_t ms)
 static void only_a_follower_that_keeps_pace_slows_the_producers_down(void **state)
 {
         (void)state;
-        expect_full_speed(2000, 5, 60000);                        /* it is slow */
+        expect_full_speed(2000, 4, 60000);                        /* it is slow */
         expect_full_speed(10000, 20, 9000);                       /* it gains on them */
         expect_full_speed(10000, 12, 30000);                      /* they use five sixths of its link */
         expect_full_speed(LAG_MAX_MS + 5000, 10, 4 * LAG_MAX_MS); /* it is too far behind */
+}
+
+static void producers_make_no_way_for_a_replica_that_is_being_added(void **state)
+{
+        (void)state;
+        assert_int_equal(lead(2, 500), 0);
+        l.replicas[2].added = true;
+        assert_true(run_saturated(10, 20000) >= 20000 / FETCH_MS * 10);
 }
 
 static void producers_that_are_not_held_back_never_wait_for_an_outsider(void **state)
@@ -356,15 +449,12 @@ the_first_write_to_an_idle_partition_removes_only_a_follower_that_has_long_been_
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(absences_ms); i++) {
-                struct follower_contacts contacts = {0};
-
                 assert_int_equal(lead(3, 0), 0);
                 fetch(2, 0);
                 fetch(3, 0);
-                contact_note(&contacts, 3, 2 * LAG_MAX_MS - absences_ms[i]);
+                links_get(&links, 3)->fetched_ms = 2 * LAG_MAX_MS - absences_ms[i];
                 for (; now_ms < 2 * LAG_MAX_MS; now_ms += 1000) {
-                        contact_note(&contacts, 2, now_ms);
-                        leader_on_contacts(&l, &contacts, now_ms);
+                        links_get(&links, 2)->fetched_ms = now_ms;
                         assert_false(proposes());
                 }
                 append(10, BATCH);
@@ -376,6 +466,20 @@ the_first_write_to_an_idle_partition_removes_only_a_follower_that_has_long_been_
         assert_true(leader_find_replica(&l, 2)->in_proposal);
 }
 
+static void a_follower_that_has_resumed_its_session_is_not_absent(void **state)
+{
+        (void)state;
+        assert_int_equal(lead(3, 0), 0);
+        fetch(2, 0);
+        fetch(3, 0);
+        for (; now_ms < 2 * LAG_MAX_MS; now_ms += 1000)
+                assert_false(proposes());
+        /* Their fetches omit this partition, because it is idle. */
+        links_get(&links, 2)->fetched_ms = links_get(&links, 3)->fetched_ms = now_ms;
+        append(10, BATCH);
+        assert_false(proposes());
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -384,9 +488,15 @@ int main(void)
                 cmocka_unit_test(a_write_that_has_waited_keeps_its_room_across_terms),
                 cmocka_unit_test(neither_unprotected_writes_nor_a_lone_leaders_syncs_fill_it),
                 cmocka_unit_test(a_follower_with_a_constant_backlog_stays_in_sync),
-                cmocka_unit_test(a_degraded_follower_leaves_the_isr_although_the_window_lets_it_keep_pace),
-                cmocka_unit_test(slow_followers_stay_if_they_are_equally_slow_or_needed),
-                cmocka_unit_test(a_distant_follower_stays_in_sync_and_is_reported_once),
+                cmocka_unit_test(a_slow_follower_is_reported_and_then_leaves_the_isr),
+                cmocka_unit_test(a_follower_that_has_left_as_slow_neither_rejoins_nor_holds_the_producers),
+                cmocka_unit_test(a_sole_follower_leaves_only_if_it_is_very_slow),
+                cmocka_unit_test(a_slow_follower_stays_while_no_producer_waits_for_it),
+                cmocka_unit_test(a_follower_that_has_stopped_outpaces_no_other),
+                cmocka_unit_test(producers_make_no_way_for_a_replica_that_is_being_added),
+                cmocka_unit_test(a_follower_that_has_resumed_its_session_is_not_absent),
+                cmocka_unit_test(followers_stay_if_they_are_similarly_slow_or_needed),
+                cmocka_unit_test(a_distant_follower_is_not_slow_and_gets_a_larger_window),
                 cmocka_unit_test(a_follower_that_has_stopped_leaves_the_isr),
                 cmocka_unit_test(a_follower_that_falls_further_behind_leaves_the_isr),
                 cmocka_unit_test(a_follower_that_has_truncated_has_completed_no_lap),

@@ -1,0 +1,82 @@
+#include "replica/link_core.h"
+
+#include <assert.h>
+
+#define FULL_PERCENT 80
+/* The round trip is an estimate, so it explains at most nine tenths of a response's time. */
+#define LEAST_BUSY_DIVISOR 10
+/* With turns that take four round trips, the link is idle for only a fifth of the time. */
+#define ROUND_TRIPS_PER_TURN 4
+#define NEAR_US              2000 /* less is the noise of a busy host */
+
+struct link *links_get(struct links *all, int32_t follower_id)
+{
+        int64_t key = (int64_t)follower_id + 1;
+
+        assert(follower_id >= 0);
+        for (int64_t i = 0; i < LINKS_MAX; i++) {
+                struct link *k = &all->items[(key + i) % LINKS_MAX];
+                int64_t found = atomic_load(&k->key);
+
+                if (found == 0 && atomic_compare_exchange_strong(&k->key, &found, key))
+                        return k;
+                if (found == key)
+                        return k;
+        }
+        return nullptr;
+}
+
+struct link_response link_on_send(const struct link *k, int64_t bytes, int64_t now_us)
+{
+        return (struct link_response){.bytes = bytes, .sent_us = now_us, .busy_before_us = k->busy_us};
+}
+
+static int32_t turn_bytes(const struct link *k, int32_t most)
+{
+        int64_t round_trip_us = k->round_trip_us;
+        double bytes = (double)k->speed * (double)round_trip_us / 1e6 * ROUND_TRIPS_PER_TURN;
+
+        return round_trip_us < NEAR_US ? 0 : (int32_t)MIN(bytes, (double)most);
+}
+
+static void end_period(struct link *k, struct link_limits limits, int64_t now_us)
+{
+        int64_t length_us = now_us - k->period.began_us, busy_us = k->busy_us - k->period.busy_before_us;
+        int64_t slow_ms = k->slow_ms;
+
+        if (busy_us > 0)
+                k->speed = MAX((int64_t)((double)k->period.bytes * 1e6 / (double)busy_us), INT64_C(1));
+        k->is_full = busy_us >= length_us / 100 * FULL_PERCENT;
+        k->turn_bytes = turn_bytes(k, limits.response_bytes);
+        /* One noisy period must neither condemn a follower nor start the wait for a slow one again. */
+        if (atomic_exchange(&k->was_outpaced, false) && k->is_full)
+                slow_ms += length_us / 1000;
+        else
+                slow_ms -= 2 * length_us / 1000;
+        k->slow_ms = MIN(MAX(slow_ms, INT64_C(0)), limits.lag_max_ms);
+        k->period.began_us = now_us;
+        k->period.busy_before_us = k->busy_us;
+        k->period.bytes = 0;
+}
+
+void link_on_fetch(struct link *k, const struct link_response *previous, struct link_limits limits,
+                   int64_t now_us)
+{
+        assert(previous->bytes >= 0 && previous->busy_before_us <= k->busy_us);
+        if (previous->bytes > 0) {
+                int64_t took_us = now_us - previous->sent_us;
+                int64_t busy_us = MAX(took_us - k->round_trip_us, took_us / LEAST_BUSY_DIVISOR);
+
+                /* The follower's other connections may have counted some of this time already. */
+                k->busy_us = MAX((int64_t)k->busy_us, previous->busy_before_us + busy_us);
+                k->period.bytes += previous->bytes;
+        }
+        if (now_us - k->period.began_us >= LINK_PERIOD_US)
+                end_period(k, limits, now_us);
+}
+
+bool link_is_notably_slow(const struct link *k, int64_t lag_max_ms, int64_t now_ms)
+{
+        /* Only fetches end a period, so the figures of a follower that is gone stay as they were. */
+        return k->slow_ms > lag_max_ms / 4 && now_ms - k->fetched_ms <= lag_max_ms;
+}
