@@ -10,7 +10,7 @@
 
 static const char *const state_names[N_CATCH_UP_STATES] = {"measuring", "moving", "stalled", "done"};
 static const struct catch_up_forecast unknown = {CATCH_UP_MEASURING, CATCH_UP_UNKNOWN, CATCH_UP_UNKNOWN,
-                                                 CATCH_UP_UNKNOWN};
+                                                 CATCH_UP_UNKNOWN, false};
 
 void backlog_add(struct backlog *b, int64_t records, double record_bytes)
 {
@@ -39,7 +39,7 @@ static void add_sample(struct catch_up *c, int64_t bytes, int64_t now_ms)
 {
         /* After a pause the old samples may belong to another catch-up. */
         if (c->n > 0 && now_ms - c->samples[c->n - 1].ms > CATCH_UP_STALL_MS)
-                memset(c, 0, sizeof(*c));
+                *c = (struct catch_up){.reassignment = c->reassignment};
         c->peak_bytes = MAX(c->peak_bytes, bytes);
         if (c->n > 0 && now_ms - c->samples[c->n - 1].ms < SPACING_MS)
                 return;
@@ -85,11 +85,18 @@ static int64_t fit_left_ms(const struct catch_up *c, int64_t bytes, int64_t now_
         return (int64_t)MIN(MAX(fitted, (double)bytes / 2) / per_ms, (double)LONGEST_MS);
 }
 
+void catch_up_select(struct catch_up *c, bool reassignment)
+{
+        if (c->reassignment != reassignment)
+                *c = (struct catch_up){.reassignment = reassignment};
+}
+
 struct catch_up_forecast catch_up_note(struct catch_up *c, int64_t bytes, int64_t now_ms)
 {
         struct catch_up_forecast f = unknown;
 
         assert(bytes >= CATCH_UP_UNKNOWN);
+        f.reassignment = c->reassignment;
         if (bytes == CATCH_UP_UNKNOWN)
                 return f;
         if (bytes == 0) {
@@ -141,6 +148,7 @@ static void bytes_text(int64_t bytes, char out[32])
 
 void catch_up_text(const struct catch_up_forecast *f, char out[CATCH_UP_TEXT_SIZE])
 {
+        const char *behind = f->reassignment ? "of a reassignment to copy" : "behind";
         char bytes[32] = "an unknown amount", time[32];
 
         if (f->bytes != CATCH_UP_UNKNOWN)
@@ -149,9 +157,9 @@ void catch_up_text(const struct catch_up_forecast *f, char out[CATCH_UP_TEXT_SIZ
         if (f->state == CATCH_UP_DONE)
                 (void)snprintf(out, CATCH_UP_TEXT_SIZE, "caught up");
         else if (f->state == CATCH_UP_MOVING)
-                (void)snprintf(out, CATCH_UP_TEXT_SIZE, "%s behind, about %s", bytes, time);
+                (void)snprintf(out, CATCH_UP_TEXT_SIZE, "%s %s, about %s", bytes, behind, time);
         else
-                (void)snprintf(out, CATCH_UP_TEXT_SIZE, "%s behind, %s", bytes,
+                (void)snprintf(out, CATCH_UP_TEXT_SIZE, "%s %s, %s", bytes, behind,
                                f->state == CATCH_UP_STALLED ? "stalled" : "time unknown");
 }
 
@@ -165,9 +173,9 @@ json_t *catch_up_to_json(const struct catch_up_forecast *f)
         char text[CATCH_UP_TEXT_SIZE];
 
         catch_up_text(f, text);
-        return json_pack("{s:s, s:o, s:o, s:o, s:s}", "state", state_names[f->state], "bytes",
+        return json_pack("{s:s, s:o, s:o, s:o, s:b, s:s}", "state", state_names[f->state], "bytes",
                          number_json(f->bytes), "peak_bytes", number_json(f->peak_bytes), "left_ms",
-                         number_json(f->left_ms), "text", text);
+                         number_json(f->left_ms), "reassignment", f->reassignment, "text", text);
 }
 
 static int64_t number_of(const json_t *o, const char *key, int64_t max)
@@ -186,7 +194,8 @@ struct catch_up_forecast catch_up_from_json(const json_t *o)
         for (enum catch_up_state s = 0; state && s < N_CATCH_UP_STATES; s++) {
                 const struct catch_up_forecast f = {s, number_of(o, "bytes", INT64_MAX),
                                                     number_of(o, "peak_bytes", INT64_MAX),
-                                                    number_of(o, "left_ms", LONGEST_MS)};
+                                                    number_of(o, "left_ms", LONGEST_MS),
+                                                    json_is_true(json_object_get(o, "reassignment"))};
 
                 if (strcmp(state, state_names[s]) == 0 &&
                     (f.left_ms != CATCH_UP_UNKNOWN) == (s == CATCH_UP_MOVING || s == CATCH_UP_DONE))

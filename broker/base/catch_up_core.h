@@ -26,6 +26,7 @@ enum catch_up_state {
 struct catch_up_forecast {
         enum catch_up_state state;
         int64_t bytes, peak_bytes, left_ms; /* each may be CATCH_UP_UNKNOWN */
+        bool reassignment;                  /* it lacks only replicas that a reassignment is adding */
 };
 
 /* Zero it to begin. */
@@ -35,6 +36,7 @@ struct catch_up {
         } samples[CATCH_UP_SAMPLES]; /* oldest first */
         int n;
         int64_t peak_bytes;
+        bool reassignment;
 };
 
 /* One sample: the sum over the replicas that are out of sync. Zero it to begin. */
@@ -50,6 +52,9 @@ void backlog_add(struct backlog *b, int64_t records, double record_bytes);
 /* CATCH_UP_UNKNOWN if any part is. 0 only if no replica was added. */
 int64_t backlog_bytes(const struct backlog *b);
 
+/* Whether the next samples are those of the replicas that a reassignment is adding. These count only once the
+ * broker's other replicas are in sync, and begin a series of their own. */
+void catch_up_select(struct catch_up *c, bool reassignment);
 /* Adds a sample, and returns the forecast. @bytes: 0 if all replicas are in sync, or CATCH_UP_UNKNOWN. */
 struct catch_up_forecast catch_up_note(struct catch_up *c, int64_t bytes, int64_t now_ms);
 /* What @f means @age_ms after its sample. The time never reaches zero, which would mean that it is done. */

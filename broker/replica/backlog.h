@@ -6,11 +6,11 @@
 
 struct replica_manager;
 
-/* As of the last sample. Replicas that a reassignment is adding do not count. */
+/* As of the last sample. Replicas that a reassignment is adding count only once the others are in sync. */
 struct catch_up_forecast replica_manager_catch_up(struct replica_manager *m);
-/* The bytes that the followers lack, by the mean size of the records that they have, or CATCH_UP_UNKNOWN.
- * Takes every partition's lock. */
-int64_t replica_backlog_bytes(struct replica_manager *m);
+/* Adds to @series the bytes that the followers lack, by the mean size of the records that they have. Takes
+ * every partition's lock. */
+struct catch_up_forecast replica_backlog_note(struct replica_manager *m, struct catch_up *series);
 /* Whether replicas here are out of sync, and none of them has copied a record for CATCH_UP_STALL_MS. It
- * relies on regular calls of replica_backlog_bytes(). Any thread. */
+ * relies on regular calls of replica_backlog_note(). Any thread. */
 bool replica_followers_are_stuck(struct replica_manager *m);

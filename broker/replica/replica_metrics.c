@@ -110,8 +110,7 @@ static int add_dir(struct dir_metrics *d, const char *path)
 void replica_metrics_take(struct replica_manager *m)
 {
         struct replica_metrics *x = m->metrics;
-        struct catch_up_forecast forecast =
-                catch_up_note(&x->series, replica_backlog_bytes(m), clock_mono_ms());
+        struct catch_up_forecast forecast = replica_backlog_note(m, &x->series);
         struct replica_counts n;
 
         pthread_mutex_lock(&x->lock);

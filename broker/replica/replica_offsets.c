@@ -235,7 +235,7 @@ static void count_leader(const struct partition *p, struct replica_counts *c)
         c->led++;
         c->unconfirmed += partition_leader_error(p, false) != KAFKA_NONE;
         c->led_replicated += p->n_replicas > 1;
-        c->under_replicated += isr < leader_assigned_size(&p->leader);
+        c->under_replicated += isr < p->factor; /* a replica that is being added is not missing */
         c->under_min_isr += isr < min_isr;
         c->at_min_isr += isr == min_isr;
 }

@@ -115,7 +115,7 @@ static void on_broker_status(struct admin_broker_status *ret, void *userdata)
                 .catch_up = replica_manager_catch_up(s->replicas),
         };
         /* The sample is up to two seconds old, and a broker that is starting knows no replicas yet. */
-        if (ret->catch_up.state == CATCH_UP_DONE && !ret->caught_up)
+        if (ret->catch_up.state == CATCH_UP_DONE && (!ret->caught_up || n->lagging_added > 0))
                 ret->catch_up = catch_up_from_json(NULL);
 }
 

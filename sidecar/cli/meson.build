@@ -58,6 +58,7 @@ cli_lib = static_library('cli', files(
         'kafka/json_file.c',
         'kafka/kafka_admin.c',
         'kafka/log_dirs.c',
+        'kafka/moving.c',
         'kafka/partition_choice.c',
         'kafka/placement.c',
         'kafka/setting_list.c',

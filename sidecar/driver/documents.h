@@ -124,6 +124,14 @@ struct cluster_doc {
         DOC_LIST(struct doc_partition) waiting;
 };
 
+/* The under-replicated partitions as an operator means them: without those that only a reassignment explains.
+ */
+static inline int32_t cluster_doc_count_degraded(const struct cluster_doc *c)
+{
+        return c->in_transit > 0 && c->in_transit <= c->under_replicated ? c->under_replicated - c->in_transit
+                                                                         : c->under_replicated;
+}
+
 struct broker_doc {
         struct doc_common common;
         int32_t broker;

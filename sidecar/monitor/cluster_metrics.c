@@ -30,7 +30,7 @@ static struct metric tables[N_SERIES] = {
         [SLOT_READABLE] = TABLE("stepdown_cluster_slot_readable", "1 if the drain slot can be read"),
         [PARTITIONS] = TABLE("stepdown_cluster_partitions", "Partitions of the cluster"),
         [UNDER_REPLICATED] = TABLE("stepdown_cluster_under_replicated_partitions",
-                                   "Partitions with a replica outside the ISR"),
+                                   "Partitions with a replica outside the ISR, unless it is being added"),
         [UNDER_MIN_ISR] = TABLE("stepdown_cluster_under_min_isr_partitions",
                                 "Under-replicated partitions with a leader that reject acks=all"),
         [OFFLINE] = TABLE("stepdown_cluster_offline_partitions", "Partitions without a leader"),
@@ -62,7 +62,7 @@ static void add_state(struct buf *rows, const struct cluster_doc *c)
 {
         add(rows, SLOT_READABLE, !c->common.slot_unreadable);
         add(rows, PARTITIONS, c->partitions);
-        add(rows, UNDER_REPLICATED, c->under_replicated);
+        add(rows, UNDER_REPLICATED, cluster_doc_count_degraded(c));
         add(rows, UNDER_MIN_ISR, c->under_min_isr);
         add(rows, OFFLINE, c->offline);
         for (const struct doc_member *b = c->brokers.items; b < c->brokers.items + c->brokers.n; b++) {

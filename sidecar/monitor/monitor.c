@@ -84,8 +84,11 @@ static void on_reply(const struct controller_result *reply, void *userdata)
 /* The query whose result is pending or still fresh, or else a new one. NULL if out of memory. */
 static struct shared_query *find_or_start(struct monitor *m, enum driver_op op, int32_t broker)
 {
-        const struct driver_request request = {
-                .op = op, .broker = broker, .monitoring = true, .background = op != DRIVER_CHECK};
+        const struct driver_request request = {.op = op,
+                                               .broker = broker,
+                                               .monitoring = true,
+                                               .background = op != DRIVER_CHECK,
+                                               .with_reassignments = op == DRIVER_CLUSTER};
         struct shared_query *q;
 
         list_for_each_safe (it, tmp, &m->queries) {

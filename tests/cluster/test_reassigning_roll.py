@@ -57,6 +57,27 @@ class ReassigningRoll(ClusterCase):
         _, output = self.begin_roll("2")
         c.wait_for("the roll names it", lambda: "a reassignment of 1 partition is running" in output.read_text())
         self.assertEqual(self.cluster[2].pid(), pid)
+        c.wait_for("the check names the copy", lambda: "of a reassignment to copy" in self.cluster.client(
+            "check", 2, "--endpoints", self.cluster.endpoints()).stdout)
+
+    def test_a_replica_that_is_being_added_does_not_count(self):
+        self.begin_move("counted", [1, 2, 3], [4, 2, 3])
+        bootstrap = ("--bootstrap", self.cluster.bootstrap)
+        text = self.cluster.client("cluster", "--endpoints", self.cluster.endpoints(), check=True).stdout
+        self.assertIn(" 0 under-replicated", text)
+        self.assertIn("a reassignment of 1 partition is running", text)
+        c.wait_for("the metrics are sampled", lambda: self.cluster[4].metric("stepdown_lagging_replicas") == 1)
+        self.assertEqual(self.cluster[1].metric("stepdown_under_replicated_partitions"), 0)
+        topics = self.dir / "topics.json"
+        topics.write_text('{"topics":[{"topic":"counted"}]}')
+        for where in (bootstrap, ("--zookeeper", self.cluster.zookeeper)):
+            self.assertEqual(self.cluster.client("topics", "list", "--under-replicated-partitions", *where).stdout, "")
+            self.assertIn("replication factor: 3", self.cluster.client("topics", "describe", "counted", *where).stdout)
+            text = self.cluster.client("reassign", "--generate", "--topics-to-move-json-file", topics,
+                                       "--broker-list", "1,2,3,4", *where, check=True).stdout
+            documents = [json.loads(line) for line in text.splitlines() if line.startswith("{")]
+            back, plan = (d["partitions"][0]["replicas"] for d in documents)
+            self.assertEqual((sorted(back), len(plan)), ([1, 2, 3], 3))
 
 
 if __name__ == "__main__":

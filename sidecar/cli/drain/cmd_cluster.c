@@ -75,8 +75,11 @@ static void print_waiting(const struct cluster_doc *c)
 static void print_cluster(const struct cluster_doc *c)
 {
         printf("cluster %s: %s topics, %s partitions, %s under-replicated, %s offline\n", c->cluster_id,
-               COUNT_TEXT(c->topics), COUNT_TEXT(c->partitions), COUNT_TEXT(c->under_replicated),
+               COUNT_TEXT(c->topics), COUNT_TEXT(c->partitions), COUNT_TEXT(cluster_doc_count_degraded(c)),
                COUNT_TEXT(c->offline));
+        if (c->reassigning > 0)
+                printf("a reassignment of %d partition%s is running: see stepdown reassign --list\n",
+                       c->reassigning, c->reassigning == 1 ? "" : "s");
         printf("broker   address                  %s                     leaders  replicas  state   (* "
                "controller)\n",
                c->brokers.n > 0 && c->brokers.items[0].roles ? "roles" : "admin");
@@ -143,8 +146,9 @@ static int show(const struct options *o, bool redraws)
         int r;
 
         where.json &= !o->disks; /* the document is not complete yet */
-        r = admin_ask_document("cluster", &where, (struct driver_request){.op = DRIVER_CLUSTER, .broker = -1},
-                               &d);
+        r = admin_ask_document(
+                "cluster", &where,
+                (struct driver_request){.op = DRIVER_CLUSTER, .broker = -1, .with_reassignments = true}, &d);
         /* Also after a failure: the previous state must not pass for the current one. */
         if (redraws)
                 printf(ERASE_BELOW "\n");

@@ -91,6 +91,14 @@ int cluster_metadata(struct cluster *c, const char *topic, struct metadata_respo
         return 0;
 }
 
+int cluster_rejected(struct cluster *c, int16_t error, struct wire_str message)
+{
+        (void)snprintf(c->error, sizeof(c->error), "the controller rejected the request: %s%s%.*s",
+                       kafka_error_name(error), message.len > 0 ? ": " : "", (int)MAX(message.len, 0),
+                       message.len > 0 ? message.data : "");
+        return -EPROTO;
+}
+
 int cluster_fail(const struct cluster *c, int r)
 {
         const char *why = c->error;

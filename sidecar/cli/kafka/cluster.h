@@ -82,6 +82,8 @@ int cluster_metadata(struct cluster *c, const char *topic, struct metadata_respo
 /* One line on stderr for what a call on @c returned. CLI_UNAVAILABLE when nobody answered, CLI_USAGE for a
  * malformed address, else CLI_FAILED. */
 int cluster_fail(const struct cluster *c, int r);
+/* Notes in c->error that the controller rejected a whole request. Returns -EPROTO. */
+int cluster_rejected(struct cluster *c, int16_t error, struct wire_str message);
 
 const struct metadata_response_topic *cluster_topic(const struct metadata_response *m, const char *name);
 const struct metadata_response_partition *cluster_partition(const struct metadata_response_topic *t,

@@ -426,26 +426,35 @@ int zk_cluster_submitted(struct zk_admin *z, const char *path, struct znode_part
         return r < 0 ? r : znode_partitions_decode(value.data, value.len, ret);
 }
 
-static int add_changing(struct znode_partition_list *l, const char *topic, const struct znode_topic *t)
+static int32_t *copy_moving_ids(struct arena *a, const int32_t *ids, size_t n)
 {
-        struct znode_partition *items = realloc(l->items, (l->n + t->n_partitions + 1) * sizeof(*items));
+        int32_t *copy = arena_alloc(a, n + 1, sizeof(*copy));
 
-        if (!items)
-                return -ENOMEM;
-        l->items = items;
-        for (size_t i = 0; i < t->n_partitions; i++) {
-                if (t->partitions[i].n_adding == 0 && t->partitions[i].n_removing == 0)
+        return copy && n > 0 ? memcpy(copy, ids, n * sizeof(*ids)) : copy;
+}
+
+/* @list: of struct reassign_moving. */
+static int add_changing(struct arena *a, struct buf *list, const char *topic, const struct znode_topic *t)
+{
+        for (const struct znode_assignment *p = t->partitions; p < t->partitions + t->n_partitions; p++) {
+                struct reassign_moving m = {.topic = topic,
+                                            .partition = p->partition,
+                                            .n_replicas = p->n_replicas,
+                                            .n_adding = p->n_adding,
+                                            .n_removing = p->n_removing};
+
+                if (p->n_adding == 0 && p->n_removing == 0)
                         continue;
-                items[l->n] = (struct znode_partition){.topic = strdup(topic),
-                                                       .partition = t->partitions[i].partition};
-                if (!items[l->n].topic)
+                m.replicas = copy_moving_ids(a, p->replicas, p->n_replicas);
+                m.adding = copy_moving_ids(a, p->adding, p->n_adding);
+                m.removing = copy_moving_ids(a, p->removing, p->n_removing);
+                if (!m.replicas || !m.adding || !m.removing || buf_append(list, &m, sizeof(m)) < 0)
                         return -ENOMEM;
-                l->n++;
         }
         return 0;
 }
 
-static int read_changing(const struct view *v, struct znode_partition_list *l)
+static int read_changing(const struct view *v, struct buf *list)
 {
         struct zk_value *values = NULL;
         const char **paths;
@@ -465,29 +474,26 @@ static int read_changing(const struct view *v, struct znode_partition_list *l)
                         continue;
                 if (znode_topic_decode(values[i].data, values[i].len, &t) < 0)
                         return malformed(v, paths[i]);
-                r = add_changing(l, names[i], &t);
+                r = add_changing(v->a, list, names[i], &t);
                 znode_topic_done(&t);
         }
         return r;
 }
 
-int zk_cluster_reassigning(struct zk_admin *z, struct znode_partition_list *ret,
-                           char error[ZK_ADMIN_TEXT_SIZE])
+int zk_cluster_moving(struct zk_admin *z, struct arena *a, struct reassign_moving **ret, size_t *ret_n,
+                      char error[ZK_ADMIN_TEXT_SIZE])
 {
-        cleanup_with(arena_donep) struct arena a = {0};
-        const struct view v = {.z = z, .a = &a, .error = error};
-        struct znode_partition_list l = {0};
-        int r;
+        cleanup_with(buf_donep) struct buf list = {0};
+        const struct view v = {.z = z, .a = a, .error = error};
+        int r = read_changing(&v, &list);
+        size_t n = list.len / sizeof(**ret);
+        struct reassign_moving *all = arena_alloc(a, n + 1, sizeof(*all));
 
-        arena_init(&a, 0);
-        r = zk_cluster_submitted(z, ZNODE_REASSIGN, &l);
-        if (r == 0)
-                r = read_changing(&v, &l);
-        if (r < 0)
-                znode_partitions_done(&l);
-        else
-                *ret = l;
-        return r;
+        if (r < 0 || !all)
+                return r < 0 ? r : -ENOMEM;
+        *ret = n > 0 ? memcpy(all, list.data, list.len) : all;
+        *ret_n = n;
+        return 0;
 }
 
 int zk_cluster_controller(struct zk_admin *z, int32_t *ret_id, char host[256], uint16_t *ret_port,

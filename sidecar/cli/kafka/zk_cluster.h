@@ -3,6 +3,7 @@
  * sentence is in @error when it is not in zk_admin_error(). */
 #pragma once
 
+#include "cli/kafka/moving.h"
 #include "zk/zk_admin.h"
 #include "wire/metadata.h"
 #include "zk/znode.h"
@@ -32,10 +33,9 @@ int zk_cluster_submit(struct zk_admin *z, const char *path, const struct znode_p
 /* What is there now; an empty list when nothing is. Released with znode_partitions_done(). */
 int zk_cluster_submitted(struct zk_admin *z, const char *path, struct znode_partition_list *ret) must_check;
 
-/* What a controller is working on: ZNODE_REASSIGN and every partition that is gaining or losing replicas by
- * its topic's znode (KIP-455), whoever asked for it. Released with znode_partitions_done(). */
-int zk_cluster_reassigning(struct zk_admin *z, struct znode_partition_list *ret,
-                           char error[ZK_ADMIN_TEXT_SIZE]) must_check;
+/* The partitions that are gaining or losing replicas by their topics' znodes, unsorted, in @a. */
+int zk_cluster_moving(struct zk_admin *z, struct arena *a, struct reassign_moving **ret, size_t *ret_n,
+                      char error[ZK_ADMIN_TEXT_SIZE]) must_check;
 
 /* The controller's address by /controller and /brokers/ids/N (R43). -ENOENT: there is none now, or it is not
  * registered. */

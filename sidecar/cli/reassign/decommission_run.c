@@ -70,7 +70,7 @@ int decommission_poll(struct decommission *d)
         arena_done(&c->arena);
         arena_done(&c->kafka.arena);
         c->error[0] = '\0';
-        r = reassign_kafka_moving(c, &moving, &d->in.n_moving);
+        r = cluster_moving(c, &moving, &d->in.n_moving);
         if (r == 0)
                 r = cluster_metadata(c, NULL, &m);
         if (r != 0)

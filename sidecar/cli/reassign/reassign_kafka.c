@@ -8,18 +8,8 @@
 #include "cli/kafka/successors.h"
 #include "wire/alter_partition_reassignments.h"
 #include "wire/error.h"
-#include "wire/list_partition_reassignments.h"
 
 #define ALTER_MAX_VERSION 1
-#define LIST_MAX_VERSION  0
-
-static int refused(struct cluster *c, int16_t error, struct wire_str message)
-{
-        (void)snprintf(c->error, sizeof(c->error), "the controller rejected the request: %s%s%.*s",
-                       kafka_error_name(error), message.len > 0 ? ": " : "", (int)MAX(message.len, 0),
-                       message.len > 0 ? message.data : "");
-        return -EPROTO;
-}
 
 /* --- alter --- */
 
@@ -72,7 +62,7 @@ static int take_results(struct cluster *c, const struct znode_partition_list *l,
         int r = 0;
 
         if (res->error_code != KAFKA_NONE)
-                return refused(c, res->error_code, res->error_message);
+                return cluster_rejected(c, res->error_code, res->error_message);
         for (size_t i = 0; i < l->n; i++) /* until its answer is found */
                 ret[i] = (struct reassign_result){.error = KAFKA_UNKNOWN_SERVER_ERROR,
                                                   .message = "missing from the controller's response"};
@@ -98,7 +88,7 @@ static int require_original_replicas(struct cluster *c, const struct znode_parti
 
         if (r < 0 || !kafka)
                 return r;
-        r = reassign_kafka_moving(c, &all, &n);
+        r = cluster_moving(c, &all, &n);
         for (size_t i = 0; r == 0 && i < l->n; i++) {
                 struct znode_partition p = {.topic = l->items[i].topic, .partition = l->items[i].partition};
                 const struct reassign_moving *m = reassign_moving_find(all, n, p.topic, p.partition);
@@ -106,9 +96,7 @@ static int require_original_replicas(struct cluster *c, const struct znode_parti
                 if (!m)
                         continue;
                 p.replicas = m->replicas;
-                for (size_t k = 0; k < m->n_replicas; k++)
-                        if (!ids_contain(m->adding, (int32_t)m->n_adding, m->replicas[k]))
-                                p.replicas[p.n_replicas++] = m->replicas[k];
+                p.n_replicas = reassign_moving_side(m, MOVING_ORIGIN, p.replicas);
                 back.items[back.n++] = p;
         }
         return r < 0 ? r : successors_require(c, CHANGE_TO_ASSIGNED, &back);
@@ -175,103 +163,25 @@ int reassign_kafka_move(struct cluster *c, const struct znode_partition_list *l,
 
 /* --- list --- */
 
-static bool list_moved(const void *response)
+int reassign_kafka_list(struct cluster *c, struct znode_partition_list *l)
 {
-        return ((const struct list_partition_reassignments_response *)response)->error_code ==
-               KAFKA_NOT_CONTROLLER;
-}
-
-static size_t count(const struct list_partition_reassignments_response *res)
-{
-        size_t n = 0;
-
-        for (int32_t i = 0; i < res->topics.n; i++)
-                n += (size_t)MAX(res->topics.items[i].partitions.n, 0);
-        return n;
-}
-
-int reassign_kafka_list(struct cluster *c, struct znode_partition_list *ret)
-{
-        struct znode_partition_list l = {0};
+        struct znode_partition *items;
         struct reassign_moving *all;
         size_t n;
         int r;
 
-        r = reassign_kafka_moving(c, &all, &n);
+        r = cluster_moving(c, &all, &n);
         if (r < 0)
                 return r;
-        l.items = calloc(n + 1, sizeof(*l.items));
-        if (!l.items)
+        items = reallocarray(l->items, l->n + n + 1, sizeof(*items));
+        if (!items)
                 return -ENOMEM;
-        for (; l.n < n; l.n++) {
-                l.items[l.n].partition = all[l.n].partition;
-                l.items[l.n].topic = strdup(all[l.n].topic);
-                if (!l.items[l.n].topic) {
-                        znode_partitions_done(&l);
+        l->items = items;
+        for (size_t i = 0; i < n; i++, l->n++) {
+                items[l->n] = (struct znode_partition){.topic = strdup(all[i].topic),
+                                                       .partition = all[i].partition};
+                if (!items[l->n].topic)
                         return -ENOMEM;
-                }
         }
-        *ret = l;
         return 0;
-}
-
-static int by_topic(const void *a, const void *b)
-{
-        const struct reassign_moving *x = a, *y = b;
-        int c = strcmp(x->topic, y->topic);
-
-        return c ? c : (x->partition > y->partition) - (x->partition < y->partition);
-}
-
-int reassign_kafka_moving(struct cluster *c, struct reassign_moving **ret, size_t *ret_n)
-{
-        const struct wire_api *api = wire_api_find(KEY_LIST_PARTITION_REASSIGNMENTS);
-        const struct list_partition_reassignments_response *res;
-        struct list_partition_reassignments_request req;
-        void *response;
-        struct reassign_moving *all;
-        size_t n = 0;
-        int r;
-
-        wire_init(api->request, &req); /* null topics, the default: all of them */
-        req.timeout_ms = (int32_t)MIN(c->o->timeout_ms, (int64_t)INT32_MAX);
-        r = kafka_admin_ask_controller(&c->kafka, api, LIST_MAX_VERSION, &req, list_moved, &response);
-        if (r < 0)
-                return r;
-        res = response;
-        if (res->error_code != KAFKA_NONE)
-                return refused(c, res->error_code, res->error_message);
-        all = arena_alloc(&c->arena, count(res) + 1, sizeof(*all));
-        if (!all)
-                return -ENOMEM;
-        for (int32_t i = 0; i < res->topics.n; i++) {
-                const struct list_partition_reassignments_response_topic *t = &res->topics.items[i];
-                const char *topic = arena_strndup(&c->arena, t->name.data, (size_t)MAX(t->name.len, 0));
-
-                if (!topic)
-                        return -ENOMEM;
-                for (int32_t k = 0; k < t->partitions.n; k++)
-                        all[n++] = (struct reassign_moving){
-                                .topic = topic,
-                                .partition = t->partitions.items[k].partition_index,
-                                .replicas = t->partitions.items[k].replicas.items,
-                                .adding = t->partitions.items[k].adding_replicas.items,
-                                .n_replicas = (size_t)MAX(t->partitions.items[k].replicas.n, 0),
-                                .n_adding = (size_t)MAX(t->partitions.items[k].adding_replicas.n, 0),
-                                .removing = t->partitions.items[k].removing_replicas.items,
-                                .n_removing = (size_t)MAX(t->partitions.items[k].removing_replicas.n, 0),
-                        };
-        }
-        qsort(all, n, sizeof(*all), by_topic);
-        *ret = all;
-        *ret_n = n;
-        return 0;
-}
-
-const struct reassign_moving *reassign_moving_find(const struct reassign_moving *all, size_t n,
-                                                   const char *topic, int32_t partition)
-{
-        const struct reassign_moving key = {.topic = topic, .partition = partition};
-
-        return n > 0 ? bsearch(&key, all, n, sizeof(*all), by_topic) : NULL;
 }

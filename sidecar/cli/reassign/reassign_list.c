@@ -35,7 +35,7 @@ int reassign_list(struct cluster *c)
         struct metadata_response *m = NULL;
         struct reassign_moving *moving;
         size_t n = 0;
-        int r = reassign_kafka_moving(c, &moving, &n);
+        int r = cluster_moving(c, &moving, &n);
 
         if (r == 0 && n > 0)
                 r = cluster_metadata(c, NULL, &m);

@@ -132,16 +132,25 @@ static int no_results(struct reassign *x, int r)
 static int plan(struct reassign *x)
 {
         char error[JSON_FILE_TEXT_SIZE];
+        struct reassign_moving *moving = NULL;
+        size_t n_moving = 0;
         int r;
 
-        r = cluster_metadata(x->c, NULL, &x->m);
-        if (r < 0)
-                return cluster_fail(x->c, r);
+        r = cluster_moving(x->c, &moving, &n_moving);
+        if (r == 0)
+                r = cluster_metadata(x->c, NULL, &x->m);
+        if (r == 0) /* a new plan keeps the replication factor that a running move is about to give */
+                r = reassign_moving_apply(&x->c->arena, moving, n_moving, MOVING_TARGET, x->m);
+        if (r != 0)
+                return no_results(x, r);
         if (x->o->topics_file) {
                 r = reassign_spread(&x->topics, x->m, x->brokers, x->n_brokers, &x->list, &x->skipped, error);
                 if (r < 0)
                         return r == -EINVAL ? refuse(error) : cluster_fail(x->c, r);
         }
+        /* The way back, and what must be copied, are measured from the replicas that have the records. */
+        if (reassign_moving_apply(&x->c->arena, moving, n_moving, MOVING_ORIGIN, x->m) < 0)
+                return cluster_fail(x->c, -ENOMEM);
         x->skipped += partitions_drop_unknown(&x->list, x->m, DOING);
         partitions_sort(&x->list);
         if (x->list.n == 0)
@@ -186,7 +195,9 @@ static int print_plan(struct reassign *x)
 /* What any controller works on now, whoever asked for it. */
 static int list_moving(struct reassign *x, struct znode_partition_list *ret)
 {
-        return x->c->zk ? zk_cluster_reassigning(x->c->zk, ret, x->c->error) : reassign_kafka_list(x->c, ret);
+        int r = x->c->zk ? zk_cluster_submitted(x->c->zk, ZNODE_REASSIGN, ret) : 0;
+
+        return r < 0 ? r : reassign_kafka_list(x->c, ret);
 }
 
 static int in_progress(const struct znode_partition_list *now)

@@ -217,7 +217,7 @@ static int set(struct cluster *c, const struct metadata_response *online,
         int r = 0;
 
         if (!c->zk) /* through ZooKeeper a move is only started when there is no other */
-                r = reassign_kafka_moving(c, &moving, &n_moving);
+                r = cluster_moving(c, &moving, &n_moving);
         if (r < 0)
                 return r;
         (void)snprintf(p.rate, sizeof(p.rate), "%" PRId64, rate);

@@ -108,6 +108,7 @@ static void enter(struct roll_broker *b, enum roll_phase phase, int64_t now_ms)
         b->since_ms = b->progress_ms = now_ms;
         b->behind = INT32_MAX;
         b->settle_left_ms = INT64_MAX;
+        b->backlog_bytes = 0;
         b->attempts = 0;
         b->retry_at_ms = 0;
         if (phase == ROLL_WAITING || phase == ROLL_DONE)
@@ -139,7 +140,7 @@ static void take_in(struct roll *r, const struct roll_look *look, int64_t now_ms
 {
         r->answered = look->answered;
         if (look->answered && look->reassigning < r->reassigning)
-                r->reassigned_ms = now_ms;
+                r->copied_ms = now_ms;
         if (look->answered)
                 r->reassigning = look->reassigning;
         for (int32_t i = 0; look->answered && i < r->n; i++) {
@@ -159,6 +160,24 @@ static void take_in(struct roll *r, const struct roll_look *look, int64_t now_ms
                         b->settle_left_ms = b->now.back.settle_left_ms;
                         b->progress_ms = now_ms;
                 }
+        }
+}
+
+void roll_on_backlog(struct roll *r, int32_t id, const struct catch_up_forecast *f, int64_t now_ms)
+{
+        struct roll_broker *b = roll_find(r, id);
+
+        if (!b || f->bytes == CATCH_UP_UNKNOWN)
+                return;
+        /* A broker that keeps restarting begins a new series each time, and so gains nothing. */
+        if (f->state == CATCH_UP_MEASURING || b->backlog_bytes == 0) {
+                b->backlog_bytes = f->bytes;
+        } else if (f->bytes < b->backlog_bytes) {
+                b->backlog_bytes = f->bytes;
+                r->copied_ms = now_ms;
+                /* A restarted broker is back without the replicas that are being added to it. */
+                if (!f->reassignment)
+                        b->progress_ms = now_ms;
         }
 }
 
@@ -575,11 +594,15 @@ static void on_checked(struct roll *r, struct roll_broker *b, enum roll_result r
                         enter(b, ROLL_DRAINING, now_ms);
                 return;
         }
-        if (b->attempts++ == 0)
+        if (b->attempts++ == 0) {
                 b->since_ms = now_ms;
+                for (struct roll_broker *o = r->brokers; o < r->brokers + r->n; o++)
+                        if (!roll_is_away(o))
+                                o->backlog_bytes = 0; /* of an earlier wait */
+        }
         b->retry_at_ms = now_ms + r->params.retry_ms;
-        /* The stop may need a replica that is being added, so a completed reassignment is progress. */
-        if (result == ROLL_HARM || now_ms - MAX(b->since_ms, r->reassigned_ms) >= r->params.heal_ms)
+        /* The stop may need a replica that is being added, so a copy that advances is progress. */
+        if (result == ROLL_HARM || now_ms - MAX(b->since_ms, r->copied_ms) >= r->params.heal_ms)
                 roll_end(r, ROLL_UNSAFE, b->id, now_ms);
 }
 

@@ -24,6 +24,7 @@
 
 #include <stdint.h>
 
+#include "base/catch_up_core.h"
 #include "base/util.h"
 #include "stop/return_core.h"
 
@@ -149,6 +150,7 @@ struct roll_broker {
         int64_t since_ms, progress_ms, retry_at_ms;
         int32_t behind;
         int64_t settle_left_ms; /* the least so far */
+        int64_t backlog_bytes;  /* likewise; 0: not measured */
         struct roll_sight now;  /* as last seen */
 };
 
@@ -167,8 +169,8 @@ struct roll {
         int64_t probe_since_ms;    /* since when the roll awaits it */
         bool settle_known;         /* a holder of the slot has returned, and has shown settle_ms */
         int64_t settle_ms;
-        int32_t reassigning;   /* as in the last look that a controller responded to */
-        int64_t reassigned_ms; /* when that number last fell */
+        int32_t reassigning; /* as in the last look that a controller responded to */
+        int64_t copied_ms;   /* when that number, or a backlog, last fell */
         int32_t n;
         struct roll_broker brokers[ROLL_BROKERS_MAX]; /* in the order in which they are taken */
 };
@@ -193,6 +195,8 @@ bool roll_next(struct roll *r, const struct roll_look *look, int64_t now_ms, str
 void roll_on_result(struct roll *r, int32_t id, enum roll_job job, enum roll_result result, int64_t now_ms);
 /* Broker @id takes the drain slot from the brokers that are away, so the roll must time their settling. */
 void roll_on_slot_taken(struct roll *r, int32_t id);
+/* The catch-up of broker @id, for which the roll waits. A backlog that is smaller than ever is progress. */
+void roll_on_backlog(struct roll *r, int32_t id, const struct catch_up_forecast *f, int64_t now_ms);
 /* End it: by the operator, or for what a back end has seen. */
 void roll_end(struct roll *r, enum roll_trouble why, int32_t who, int64_t now_ms);
 /* With a probe, the first stop, each stop after a restart, and the end of the roll wait until it passes. */

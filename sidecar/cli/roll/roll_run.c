@@ -409,11 +409,20 @@ static void look(struct run *run)
                 run->looking = true;
 }
 
+static struct forecast take_forecast(struct run *run, enum forecast_subject subject, int32_t id)
+{
+        const struct forecast f = forecaster_ask(run->forecaster, subject, id);
+
+        if (f.phase == FORECAST_CATCHING_UP)
+                roll_on_backlog(&run->record->roll, f.broker, &f.catch_up, clock_mono_ms());
+        return f;
+}
+
 /* The table shows every forecast. The log gets a line per phase and minute, once there is more than a size.
  */
 static void show_forecast(struct run *run, int32_t id)
 {
-        const struct forecast f = forecaster_ask(run->forecaster, FORECAST_FOR_BROKER, id);
+        const struct forecast f = take_forecast(run, FORECAST_FOR_BROKER, id);
         char text[FORECAST_TEXT_SIZE], bar[24], detail[FORECAST_TEXT_SIZE + 24];
 
         if (f.phase < FORECAST_SILENT)
@@ -439,6 +448,7 @@ static int on_refresh(struct loop *l, void *userdata)
 {
         struct run *run = userdata;
         const struct roll *roll = &run->record->roll;
+        const struct roll_broker *next = roll_find(&run->record->roll, run->checked);
         int32_t i = 0;
 
         (void)l;
@@ -448,6 +458,8 @@ static int on_refresh(struct loop *l, void *userdata)
                 show_forecast(run, roll->brokers[i].id);
         else
                 run->told_forecast = FORECAST_NONE;
+        if (i == roll->n && next && next->phase == ROLL_WAITING && next->attempts > 0)
+                (void)take_forecast(run, FORECAST_FOR_STOP, next->id); /* its check has failed */
         roll_show_table(run->setup->show, run->record);
         return 0;
 }

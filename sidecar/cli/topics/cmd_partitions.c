@@ -11,6 +11,7 @@
 #include "cli/common/json_out.h"
 #include "cli/kafka/cluster_roster.h"
 #include "cli/kafka/first_leaders.h"
+#include "cli/kafka/moving.h"
 #include "cli/kafka/placement.h"
 #include "cli/topics/topic_change.h"
 #include "cli/topics/topic_report.h"
@@ -208,11 +209,18 @@ static int add(struct cluster *c, struct partitions_options *o)
         const struct metadata_response_topic *topic;
         char error[ASSIGNMENT_TEXT_SIZE] = "";
         struct znode_topic added = {0};
-        struct metadata_response *m;
+        struct reassign_moving *moving = NULL;
+        struct metadata_response *m = NULL;
+        size_t n_moving = 0;
         int r;
 
-        r = cluster_metadata(c, o->topic, &m);
-        if (r < 0)
+        /* A controller would reject the request during a move. Without one, the target has the factor. */
+        r = c->zk ? cluster_moving(c, &moving, &n_moving) : 0;
+        if (r == 0)
+                r = cluster_metadata(c, o->topic, &m);
+        if (r == 0)
+                r = reassign_moving_apply(&c->arena, moving, n_moving, MOVING_TARGET, m);
+        if (r != 0)
                 return cluster_fail(c, r);
         topic = cluster_topic(m, o->topic);
         if (!topic) {

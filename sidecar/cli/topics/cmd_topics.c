@@ -35,7 +35,7 @@ static const struct cli_option options[] = {
         {"topic", CLI_STRING, AT(topic), "TOPIC", "the topic (default for list and describe: all topics)", 0,
          0},
         {"under-replicated-partitions", CLI_FLAG, AT(under_replicated), NULL,
-         "list only partitions with fewer replicas in sync than assigned", 0, 0},
+         "list only partitions with fewer replicas in sync than their replication factor", 0, 0},
         {"unavailable-partitions", CLI_FLAG, AT(unavailable), NULL,
          "list only partitions without a live leader; with the option above: those matching either", 0, 0},
         {"partitions", CLI_INT32, AT(partitions), "N",

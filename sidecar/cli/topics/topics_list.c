@@ -3,16 +3,64 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/replica_assignment.h"
 #include "cli/common/json_out.h"
 #include "cli/common/table.h"
+#include "cli/kafka/moving.h"
 #include "cli/topics/topic_extents.h"
 #include "wire/error.h"
 
-static bool is_wanted(const struct topics_list_options *o, const struct metadata_response *m,
+#define MOVING_WAIT_MS INT64_C(5000)
+
+struct listing {
+        const struct topics_list_options *o;
+        const struct metadata_response *m;
+        const struct topic_extents *extents;
+        struct reassign_moving *moving;
+        size_t n_moving;
+};
+
+/* The replicas without those that a reassignment is adding. */
+static int32_t factor_of(const struct listing *l, const struct metadata_response_topic *t,
+                         const struct metadata_response_partition *p)
+{
+        const struct reassign_moving *moving;
+        char name[TOPIC_NAME_FOLDED_SIZE];
+
+        (void)snprintf(name, sizeof(name), "%.*s", (int)t->name.len, t->name.data);
+        moving = reassign_moving_find(l->moving, l->n_moving, name, p->partition_index);
+        return moving ? (int32_t)(moving->n_replicas - moving->n_adding) : p->replica_nodes.n;
+}
+
+static bool is_all_in_sync(const struct metadata_response *m)
+{
+        for (const struct metadata_response_topic *t = m->topics.items;
+             t && t < m->topics.items + m->topics.n; t++)
+                for (int32_t i = 0; i < t->partitions.n; i++)
+                        if (t->partitions.items[i].isr_nodes.n < t->partitions.items[i].replica_nodes.n)
+                                return false;
+        return true;
+}
+
+/* This list is needed most when the controller is not. Without its response every replica counts. */
+static void ask_moving(struct cluster *c, struct listing *l)
+{
+        int64_t timeout_ms = c->kafka.timeout_ms;
+
+        if (is_all_in_sync(l->m) || !cluster_is_live(l->m, l->m->controller_id))
+                return;
+        c->kafka.timeout_ms = MIN(timeout_ms, MOVING_WAIT_MS);
+        if (cluster_moving(c, &l->moving, &l->n_moving) < 0)
+                l->n_moving = 0;
+        c->kafka.timeout_ms = timeout_ms;
+}
+
+static bool is_wanted(const struct listing *l, const struct metadata_response_topic *t,
                       const struct metadata_response_partition *p)
 {
-        bool under = p->isr_nodes.n < p->replica_nodes.n;
-        bool unavailable = p->leader_id < 0 || !cluster_is_live(m, p->leader_id);
+        const struct topics_list_options *o = l->o;
+        bool under = p->isr_nodes.n < factor_of(l, t, p);
+        bool unavailable = p->leader_id < 0 || !cluster_is_live(l->m, p->leader_id);
 
         if (!o->under_replicated && !o->unavailable)
                 return true;
@@ -84,17 +132,16 @@ static bool is_failed(const struct metadata_response_topic *t)
         return t->error_code != KAFKA_NONE && t->error_code != KAFKA_LEADER_NOT_AVAILABLE;
 }
 
-static json_t *topic_json(const struct topic_extents *extents, const struct topics_list_options *o,
-                          const struct metadata_response *m, const struct metadata_response_topic *t)
+static json_t *topic_json(const struct listing *l, const struct metadata_response_topic *t)
 {
         json_t *list = json_array(), *topic;
         char id[UUID_TEXT_SIZE];
 
         uuid_format(&t->topic_id, id);
         for (int32_t i = 0; i < t->partitions.n; i++)
-                if (is_wanted(o, m, &t->partitions.items[i]))
+                if (is_wanted(l, t, &t->partitions.items[i]))
                         (void)json_array_append_new(
-                                list, partition_json(extents, t->name, &t->partitions.items[i]));
+                                list, partition_json(l->extents, t->name, &t->partitions.items[i]));
         topic = json_pack("{s:o, s:s}", "topic", json_out_str(t->name), "id", id);
         if (is_failed(t))
                 (void)json_object_set_new(topic, "error", json_string(kafka_error_name(t->error_code)));
@@ -102,29 +149,27 @@ static json_t *topic_json(const struct topic_extents *extents, const struct topi
         return topic;
 }
 
-static void print_json(const struct topic_extents *extents, const struct topics_list_options *o,
-                       const struct metadata_response *m)
+static void print_json(const struct listing *l)
 {
         json_t *list = json_array();
 
-        for (int32_t i = 0; i < m->topics.n; i++)
-                (void)json_array_append_new(list, topic_json(extents, o, m, &m->topics.items[i]));
+        for (int32_t i = 0; i < l->m->topics.n; i++)
+                (void)json_array_append_new(list, topic_json(l, &l->m->topics.items[i]));
         json_out_print(json_pack("{s:o}", "topics", list));
 }
 
-static void print_topic(const struct topic_extents *extents, const struct topics_list_options *o,
-                        const struct metadata_response *m, const struct metadata_response_topic *t)
+static void print_topic(const struct listing *l, const struct metadata_response_topic *t)
 {
         char id[UUID_TEXT_SIZE];
 
         uuid_format(&t->topic_id, id);
-        if (o->heading)
+        if (l->o->heading)
                 printf("topic: %.*s\tid: %s\tpartitions: %d\treplication factor: %d\n", (int)t->name.len,
                        t->name.data, id, t->partitions.n,
-                       t->partitions.n > 0 ? t->partitions.items[0].replica_nodes.n : 0);
+                       t->partitions.n > 0 ? factor_of(l, t, &t->partitions.items[0]) : 0);
         for (int32_t i = 0; i < t->partitions.n; i++)
-                if (is_wanted(o, m, &t->partitions.items[i]))
-                        print_partition(extents, t, &t->partitions.items[i]);
+                if (is_wanted(l, t, &t->partitions.items[i]))
+                        print_partition(l->extents, t, &t->partitions.items[i]);
 }
 
 static void print_failed(const struct metadata_response_topic *t)
@@ -136,6 +181,7 @@ static void print_failed(const struct metadata_response_topic *t)
 int topics_list(struct cluster *c, const struct topics_list_options *o)
 {
         cleanup_with(topic_extents_done) struct topic_extents extents = {0};
+        struct listing l = {.o = o, .extents = &extents};
         struct metadata_response *m;
         int status = CLI_OK, r;
 
@@ -147,8 +193,11 @@ int topics_list(struct cluster *c, const struct topics_list_options *o)
         r = o->heading && !c->zk ? topic_extents_ask(c, m, &extents) : 0;
         if (r < 0)
                 return cluster_fail(c, r);
+        l.m = m;
+        if (o->under_replicated || (o->heading && !o->json))
+                ask_moving(c, &l);
         if (o->json)
-                print_json(&extents, o, m);
+                print_json(&l);
         else if (m->topics.n == 0)
                 puts("no topics exist!");
         for (int32_t i = 0; i < m->topics.n; i++) {
@@ -158,7 +207,7 @@ int topics_list(struct cluster *c, const struct topics_list_options *o)
                         print_failed(t);
                         status = CLI_FAILED;
                 } else if (!o->json) {
-                        print_topic(&extents, o, m, t);
+                        print_topic(&l, t);
                 }
         }
         return status;

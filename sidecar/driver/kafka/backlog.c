@@ -145,6 +145,9 @@ int kafka_report_catch_up(struct kafka *k)
                 r = followers_copying(v, n->id, &in_isr, &k->arena, &s.awaited);
         if (r < 0)
                 return r;
+        catch_up_select(&t->series,
+                        s.awaited.n > 0 &&
+                                partition_is_adding(&v->partitions[s.awaited.items[0].index], n->id));
         f = catch_up_note(&t->series,
                           v->controller_available && n->registered ? measure(&s, t) : CATCH_UP_UNKNOWN,
                           clock_mono_ms());

@@ -107,9 +107,23 @@ static void a_forecast_counts_down_between_samples_but_unknown_stays_unknown(voi
         assert_int_equal(catch_up_aged(catch_up_from_json(NULL), 2000).left_ms, CATCH_UP_UNKNOWN);
 }
 
+static void a_reassignment_is_named_and_has_a_series_of_its_own(void **state)
+{
+        struct catch_up c = {0};
+
+        (void)state;
+        for (int64_t s = 0; s < 40; s += 2)
+                (void)catch_up_note(&c, (40 - s) * MB, s * 1000);
+        catch_up_select(&c, true);
+        for (int64_t s = 40; s < 60; s += 2)
+                (void)catch_up_note(&c, (160 - s) * MB, s * 1000);
+        assert_text(catch_up_note(&c, 100 * MB, 60000), "100 MB of a reassignment to copy, about 100 s");
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_reassignment_is_named_and_has_a_series_of_its_own),
                 cmocka_unit_test(a_steady_catch_up_is_unknown_at_first_and_then_exact),
                 cmocka_unit_test(a_forecast_counts_down_between_samples_but_unknown_stays_unknown),
                 cmocka_unit_test(bursts_even_out),

@@ -81,12 +81,50 @@ static void an_unsafe_stop_waits_while_partitions_complete(void **state)
         assert_int_equal(roll.trouble, ROLL_UNSAFE);
 }
 
+static bool checks_after_copying(enum catch_up_state state, int64_t bytes)
+{
+        const struct catch_up_forecast f = {.state = state, .bytes = bytes, .reassignment = true};
+
+        roll_on_backlog(&roll, 2, &f, now_ms);
+        return checks_after(HEAL_MS / 2);
+}
+
+static void begin_waiting_for_a_copy(void)
+{
+        begin(1, false);
+        roll.brokers[roll.n++] = (struct roll_broker){.id = 2, .epoch = 1, .life = 1};
+        look.brokers[look.n++] = (struct roll_sight){.id = 2, .registered = true, .epoch = 1, .life = 1};
+        assert_true(checks_after(1));
+}
+
+static void an_unsafe_stop_waits_while_the_backlog_falls(void **state)
+{
+        (void)state;
+        begin_waiting_for_a_copy();
+        for (int64_t bytes = 100; bytes > 90; bytes--)
+                assert_true(checks_after_copying(CATCH_UP_MOVING, bytes));
+        assert_int_equal(roll.state, ROLL_GOING);
+        assert_true(checks_after_copying(CATCH_UP_MOVING, 95));
+        assert_int_equal(roll.trouble, ROLL_UNSAFE);
+}
+
+static void a_copy_that_keeps_starting_over_is_no_progress(void **state)
+{
+        (void)state;
+        begin_waiting_for_a_copy();
+        assert_true(checks_after_copying(CATCH_UP_MEASURING, 100));
+        assert_true(checks_after_copying(CATCH_UP_MEASURING, 50));
+        assert_int_equal(roll.trouble, ROLL_UNSAFE);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(new_copies_do_not_delay_the_check),
                 cmocka_unit_test(they_are_no_allowance_for_a_degraded_roll),
                 cmocka_unit_test(an_unsafe_stop_waits_while_partitions_complete),
+                cmocka_unit_test(an_unsafe_stop_waits_while_the_backlog_falls),
+                cmocka_unit_test(a_copy_that_keeps_starting_over_is_no_progress),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -363,7 +363,8 @@ class Reassign(ClusterCase):
     def test_dry_run_by_hand(self):
         r = self.plan(self.dirs({0: 1500000000}), self.dirs({0: 1400000000, 1: 10**9}), self.dirs({}))
         self.expect(r, OK, self.DRY + json.dumps(self.MANUAL, separators=(",", ":")) + "\n", "Data to copy: 2.5 GB, 2 replicas.\n")
-        self.assertEqual([x["api"] for x in self.broker.asked()], ["Metadata"] + ["DescribeLogDirs"] * 3)
+        self.assertEqual([x["api"] for x in self.broker.asked()],
+                         ["Metadata", "ListPartitionReassignments", "Metadata"] + ["DescribeLogDirs"] * 3)
         self.assertEqual(self.broker.asked("DescribeLogDirs")[0]["body"]["topics"], [{"topic": "a", "partitions": [0, 1]}])
 
     def test_dry_run_with_a_throttle_says_how_long_it_takes(self):
@@ -441,7 +442,7 @@ class Reassign(ClusterCase):
                     "Successfully started reassignment of partitions [a,0], [a,1]\n", "")
         self.assertEqual(self.asked_once("AlterPartitionReassignments")["topics"], [{"name": "a", "partitions": [
             {"partition_index": 0, "replicas": [2, 3]}, {"partition_index": 1, "replicas": [3, 1]}]}])
-        self.assertIsNone(self.asked_once("ListPartitionReassignments")["topics"])
+        self.assertIsNone(self.broker.asked("ListPartitionReassignments")[0]["body"]["topics"])
 
     def test_execute_takes_the_old_tools_argument(self):
         self.broker.script(Metadata=METADATA, ListPartitionReassignments={},

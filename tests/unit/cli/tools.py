@@ -104,6 +104,7 @@ class FakeBroker:
 
     def script(self, versions=None, **answers):
         """Each answer: one body, or a list of them."""
+        answers.setdefault("ListPartitionReassignments", {})
         listed = {k: v if isinstance(v, list) else [v] for k, v in answers.items()}
         self.process.stdin.write(json.dumps({"versions": versions or {}, "answers": listed}) + "\n")
         self.process.stdin.flush()
