@@ -14,6 +14,7 @@ const struct cli_verb *const cli_verbs[] = {
         &cli_verb_demote,
         &cli_verb_shutdown_broker,
         &cli_verb_preferred_election,
+        &cli_verb_rebalance,
         &cli_verb_reassign,
         &cli_verb_decommission,
         &cli_verb_topics,

@@ -1,6 +1,5 @@
 """`stepdown decommission` on real brokers under load."""
 
-import json
 import os
 import subprocess
 import tempfile
@@ -8,37 +7,25 @@ import unittest
 from collections import Counter
 
 import cluster as c
-from harness import ClusterCase, Load
+from harness import Load
+from rigs.moves import MoveCase
 from tiers import tier
-from zk_client import ZooKeeperClient
 
 FAILED, USAGE, INCOMPLETE = 1, 64, 75
 FAST = 1 << 30
 
 
-class DecommissionCase(ClusterCase):
-    brokers = 4
-    sidecars = False
-
+class DecommissionCase(MoveCase):
     def setUp(self):
         self.cluster.create_topic("orders", 12, 3, min_insync_replicas=2)
         self.cluster.wait_in_sync()
 
     def decommission(self, *args, status=0, bootstrap=None):
-        r = self.cluster.client(
-            "decommission", *args, "--json", "--bootstrap", bootstrap or self.cluster.bootstrap, timeout=180
-        )
-        self.assertEqual(r.returncode, status, r.stdout + r.stderr)
-        return json.loads(r.stdout)
+        return self.run_json("decommission", *args, status=status, bootstrap=bootstrap)
 
     def begin_slowly(self, broker):
         """Starts a decommission whose throttle is too low for it to finish."""
-        subprocess.run(
-            ["kcat", "-b", self.cluster.bootstrap, "-P", "-t", "bulk"],
-            input=(b"x" * 9999 + b"\n") * 800,
-            check=True,
-            timeout=120,
-        )
+        self.fill("bulk")
         output = self.dir / "decommission.log"
         command = [self.cluster.build / "sidecar/cli/stepdown", "decommission", str(broker), "--throttle", "1000"]
         with output.open("w") as out:
@@ -50,28 +37,6 @@ class DecommissionCase(ClusterCase):
         )
         return process
 
-    def partitions(self, topic=None):
-        return c.wait_for("the controller responds", lambda: self.cluster.partitions(topic))
-
-    def replicas(self, topic=None):
-        return Counter(b for p in self.partitions(topic) for b in p["replicas"])
-
-    def throttled(self):
-        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
-            parents = ("/config/brokers", "/config/topics")
-            return {
-                name for parent in parents for name in zk.children(parent) if b"throttled" in zk.get(f"{parent}/{name}")
-            }
-
-    def kill(self, broker):
-        self.cluster[broker].kill(missed=True)
-        self.cluster.wait_brokers(sum(b.running() for b in self.cluster.brokers))
-
-    def assert_nothing_lost(self, load):
-        load.wait_acked(200)
-        totals = load.finish()
-        self.assertEqual((totals["lost"], totals["out_of_order"], totals["failed"]), (0, 0, 0), totals)
-
 
 class RunningBroker(DecommissionCase):
     def test_the_controller_is_emptied_and_retired(self):
@@ -80,7 +45,8 @@ class RunningBroker(DecommissionCase):
         before = self.replicas()
         for args in ((), ("x",), ("4,4",), ("3 4",), (4, "--throttle", 0)):
             self.decommission(*args, status=USAGE)
-        self.assertIn("orders has replication factor 3", self.decommission("3,4", status=FAILED)["message"])
+        self.assertIn("stepdown rebalance --topic orders --replication-factor 2 --execute",
+                      self.decommission("3,4", status=FAILED)["message"])
         self.assertEqual(self.decommission(44, "--stop-command", "false")["result"], "retired")
         with Load(self.cluster, "orders") as load:
             plan = self.decommission(broker.id, "--dry-run", "--throttle", FAST)

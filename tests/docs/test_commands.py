@@ -92,8 +92,9 @@ class LocalCluster(unittest.TestCase):
         self.shell("stepdown topics create orders --replica-assignment-list 1:2:3,2:3:1,3:1:2,1:3:2")
 
     def test_scaling_commands_add_and_retire_a_broker(self):
-        add, remove, _kubernetes = blocks(pages()["docs/operating/scaling.md"], "sh")
-        self.shell(re.sub(r"(?m)^(.*)# repeat while it exits 75$", r"until \1; do [ $? = 75 ]; sleep 0.2; done", add))
+        add, factor, remove, _kubernetes = blocks(pages()["docs/operating/scaling.md"], "sh")
+        self.assertIn("The rebalance is complete", self.shell(add))
+        self.assertIn("reassigned 0 partition(s)", self.shell(factor))
         self.assertRegex(self.shell("stepdown topics list orders"), r"replicas: [\d,]*4")
 
         stop = f"'{ROOT}/tests/support/service {' '.join(self.where)} stop 4'"

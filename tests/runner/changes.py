@@ -133,9 +133,10 @@ COVERAGE = {
     "sidecar/cli/roll/*":
         unit("cli/probe_core cli/roll_* fuzz/roll fuzz/kubeconfig") + cluster("kubeconfig racks reassigning_roll roll"),
     "sidecar/cli/kafka/* sidecar/cli/topics/* sidecar/cli/reassign/*":
-        unit("cli/cases cli/decommission_core cli/json_file cli/placement cli/state* cli/t* fuzz/cli_file")
-        + cluster("decommission dynamic_defaults replication tools topic_failover"),
+        unit("cli/balance_core cli/cases cli/decommission_core cli/json_file cli/placement cli/state* cli/t*")
+        + unit("fuzz/cli_file") + cluster("decommission dynamic_defaults rebalance replication tools topic_failover"),
     "sidecar/cli/kafka/elect_* sidecar/cli/reassign/reassign_kafka.c": jobs("kafka-all", "large_requests"),
+    "sidecar/cli/reassign/*balance*": jobs("kafka-all", "rebalance"),
     "sidecar/cli/kafka/successors.*": jobs("kafka", "log_ends") + jobs("kafka-all", "zookeeper_commands"),
     "sidecar/driver/kafka/lag* sidecar/driver/kafka/followers* sidecar/driver/kafka/orders*":
         jobs("kafka-all", "elections"),

@@ -60,7 +60,7 @@ const struct cli_option *cli_object_option(const struct cli_verb *verb)
                 {"partitions", "topic"},    {"preferred-election", "topic"},
                 {"produce", "topic"},       {"shutdown-broker", "broker"},
                 {"topics", "topic"},        {"unclean-election", "topic"},
-                {"users", "user"},
+                {"rebalance", "topic"},     {"users", "user"},
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(objects); i++)

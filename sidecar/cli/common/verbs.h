@@ -25,6 +25,7 @@ extern const struct cli_verb cli_verb_credentials;
 extern const struct cli_verb cli_verb_users;
 extern const struct cli_verb cli_verb_acls;
 extern const struct cli_verb cli_verb_reassign;
+extern const struct cli_verb cli_verb_rebalance;
 extern const struct cli_verb cli_verb_decommission;
 extern const struct cli_verb cli_verb_state_changes;
 extern const struct cli_verb cli_verb_check;

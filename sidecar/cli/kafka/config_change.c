@@ -292,8 +292,8 @@ static bool sets_something(const struct describe_configs_response *res)
         return false;
 }
 
-static int describe(struct cluster *c, const char *const *topics, size_t n, struct wire_str *names,
-                    int32_t n_names, void **ret)
+static int describe(struct cluster *c, enum config_entity entity, const char *const *topics, size_t n,
+                    struct wire_str *names, int32_t n_names, void **ret)
 {
         const struct wire_api *api = wire_api_find(KEY_DESCRIBE_CONFIGS);
         struct describe_configs_request req;
@@ -305,7 +305,7 @@ static int describe(struct cluster *c, const char *const *topics, size_t n, stru
                 return -ENOMEM;
         for (size_t i = 0; i < n; i++)
                 req.resources.items[i] =
-                        (struct describe_configs_request_resource){.resource_type = CONFIG_ENTITY_TOPIC,
+                        (struct describe_configs_request_resource){.resource_type = (int8_t)entity,
                                                                    .resource_name = wire_str(topics[i]),
                                                                    .configuration_keys = {names, n_names}};
         return kafka_admin_ask_controller(&c->kafka, api, DESCRIBE_MAX, &req, NULL, ret);
@@ -319,6 +319,29 @@ static void take_value(const struct describe_configs_response_result *res, const
                         values[i] = res->configs.items[0].value;
 }
 
+int config_get_number(struct cluster *c, enum config_entity entity, const char *name, const char *key,
+                      struct config_number *ret)
+{
+        struct wire_str wanted = wire_str(key);
+        const struct describe_configs_response *res;
+        char text[24];
+        void *response;
+        int r = describe(c, entity, &name, 1, &wanted, 1, &response);
+
+        if (r < 0)
+                return r;
+        res = response;
+        *ret = (struct config_number){.value = -1};
+        if (res->results.n <= 0 || res->results.items[0].configs.n <= 0)
+                return 0;
+        auto found = &res->results.items[0].configs.items[0];
+        (void)snprintf(text, sizeof(text), "%.*s", (int)MAX(found->value.len, 0), found->value.data ?: "");
+        if (properties_int64(text, 0, INT64_MAX, &ret->value) < 0)
+                ret->value = -1;
+        ret->is_default = found->config_source == SOURCE_DEFAULT;
+        return 0;
+}
+
 int config_topics_get(struct cluster *c, const char *const *topics, size_t n, const char *key,
                       struct wire_str *values)
 {
@@ -328,7 +351,7 @@ int config_topics_get(struct cluster *c, const char *const *topics, size_t n, co
                 const struct describe_configs_response *res;
                 size_t count = MIN(n - i, (size_t)AT_ONCE);
                 void *response;
-                int r = describe(c, &topics[i], count, &name, 1, &response);
+                int r = describe(c, CONFIG_ENTITY_TOPIC, &topics[i], count, &name, 1, &response);
 
                 if (r < 0)
                         return r;
@@ -344,7 +367,7 @@ static int set_by_kafka(struct cluster *c, const char *const *topics, size_t n, 
 {
         struct wire_str names[2] = {wire_str(keys[0]), wire_str(keys[1])};
         void *response;
-        int r = describe(c, topics, n, names, 2, &response);
+        int r = describe(c, CONFIG_ENTITY_TOPIC, topics, n, names, 2, &response);
 
         if (r == 0)
                 *ret = *ret || sets_something(response);

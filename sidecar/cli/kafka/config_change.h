@@ -29,3 +29,11 @@ int config_topics_set(struct cluster *c, const char *const *topics, size_t n, co
  * protocol only. */
 int config_topics_get(struct cluster *c, const char *const *topics, size_t n, const char *key,
                       struct wire_str *values) must_check;
+
+struct config_number {
+        int64_t value;   /* -1: not reported */
+        bool is_default; /* built in; no file and no command has set it */
+};
+/* One numeric setting, as the controller reports it. Kafka's protocol only. */
+int config_get_number(struct cluster *c, enum config_entity entity, const char *name, const char *key,
+                      struct config_number *ret) must_check;

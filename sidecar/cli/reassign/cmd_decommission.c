@@ -5,12 +5,11 @@
 #include <sys/wait.h>
 
 #include "base/parse.h"
-#include "cli/kafka/hidden_topics.h"
 #include "cli/reassign/decommission_run.h"
 #include "cli/common/deputy.h"
 #include "cli/common/json_out.h"
+#include "cli/reassign/move_show.h"
 #include "cli/reassign/reassign_plan.h"
-#include "cli/reassign/reassign_size.h"
 #include "cli/common/verbs.h"
 
 struct options {
@@ -42,7 +41,8 @@ static const struct cli_option options[] = {
 
 static const struct cli_exit_row exits[] = {
         {CLI_OK, "the brokers have no replicas; dry run: every replica can move"},
-        {CLI_FAILED, "too few brokers would remain, a reassignment was rejected, or the stop command failed"},
+        {CLI_FAILED, "too few brokers or too little disk space would remain, a reassignment was rejected, or "
+                     "the stop command failed"},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
         {CLI_INCOMPLETE, "a needed replica is offline or behind, or a stopped broker is still registered"},
@@ -56,73 +56,28 @@ static json_t *result_json(const struct decommission *d, const char *result)
                          (json_int_t)d->plan.remaining);
 }
 
-static void print_replicas(const char *label, const struct znode_partition *p)
-{
-        for (size_t i = 0; i < p->n_replicas; i++)
-                printf("%s%d", i > 0 ? "," : label, p->replicas[i]);
-}
-
-static void print_plan(const struct decommission *d)
-{
-        for (size_t i = 0; i < d->plan.moves.n; i++) {
-                printf("%s-%d", d->plan.moves.items[i].topic, d->plan.moves.items[i].partition);
-                print_replicas(": ", &d->plan.before.items[i]);
-                print_replicas(" -> ", &d->plan.moves.items[i]);
-                putchar('\n');
-        }
-        printf("Dry run: %zu partition(s) to move, %zu blocked, %zu reassignment(s) in progress.\n",
-               d->plan.moves.n, d->plan.blocked, d->in.n_moving);
-}
-
-static json_t *plan_json(const struct decommission *d, const struct reassign_size *size)
-{
-        json_t *j = result_json(d, "planned"), *list = json_array();
-
-        for (size_t i = 0; i < d->plan.moves.n; i++) {
-                const struct znode_partition *p = &d->plan.moves.items[i];
-                int32_t n = (int32_t)p->n_replicas;
-
-                (void)json_array_append_new(list, json_pack("{s:s, s:i, s:o, s:o}", "topic", p->topic,
-                                                            "partition", p->partition, "before",
-                                                            json_of_ids(d->plan.before.items[i].replicas, n),
-                                                            "replicas", json_of_ids(p->replicas, n)));
-        }
-        (void)json_object_set_new(j, "partitions", list);
-        (void)json_object_set_new(j, "copies", reassign_size_json(size, d->rate));
-        return j;
-}
-
-static int reject(const struct decommission *d)
-{
-        (void)fprintf(stderr, "stepdown decommission: %s\n", d->plan.problem);
-        return d->plan.too_few_brokers ? CLI_FAILED : CLI_INCOMPLETE;
-}
-
 static int show_plan(struct decommission *d, const struct options *o)
 {
         struct reassign_size size;
-        int r = decommission_poll(d);
+        int status = decommission_prepare(d, &size);
 
-        if (r == 0)
-                r = hidden_topics_check(d->c, d->in.metadata);
-        if (r == 0)
-                r = reassign_size_ask(d->c, &d->plan.moves, &d->plan.before, d->in.metadata, &size);
-        if (r != 0)
-                return cluster_fail(d->c, r);
-        /* With reassignments in progress this is a resume, which must still remove their throttle. */
-        if (d->plan.too_few_brokers && d->in.n_moving == d->plan.unrelated)
-                return reject(d);
+        if (status != CLI_OK)
+                return status;
         if (d->plan.remaining == 0 && !decommission_is_online(d))
                 decommission_print(
                         d, "No such broker is in the cluster: it is already retired, or the ID is wrong.");
-        if (o->dry_run)
-                print_plan(d);
+        if (o->dry_run) {
+                move_show_plan(&d->plan);
+                printf("Dry run: %zu partition(s) to move, %zu blocked, %zu reassignment(s) in progress.\n",
+                       d->plan.moves.n, d->plan.blocked, d->in.n_moving);
+        }
         if (d->plan.moves.n > 0)
                 reassign_size_print(&size, d->rate, stdout);
         if (o->dry_run && d->plan.blocked > 0)
-                return reject(d);
+                return cli_fail(d->plan.too_few_brokers ? CLI_FAILED : CLI_INCOMPLETE, d->c->verb, "%s",
+                                d->plan.problem);
         if (o->dry_run && o->where.json)
-                json_out_print(plan_json(d, &size));
+                json_out_print(move_show_plan_json(result_json(d, "planned"), &d->plan, &size, d->rate));
         return CLI_OK;
 }
 

@@ -2,25 +2,24 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-/* An early choice may take the only broker that a later partition can use. Further passes revise it. */
-#define PASSES 8
+#include "cli/reassign/balance_core.h"
 
-struct candidate { /* an online broker that stays */
-        int32_t id;
-        struct wire_str rack;
-        int64_t replicas, preferred, chosen_at;
-};
+/* Multiples of the golden ratio give each topic another offset among the positions of the partitions. */
+#define GOLDEN_RATIO 0.6180339887
 
 struct planner {
         struct arena *arena;
         const struct decommission_input *in;
         struct decommission_plan plan;
-        struct candidate *candidates;
+        struct balance_broker *candidates; /* the online brokers that stay, sorted */
         size_t n_candidates;
-        int64_t choices;
+        struct balance_partition *partitions; /* those in scope */
+        struct znode_partition *assigned;     /* the same, as they are now */
+        size_t n_partitions;
         size_t n_racks; /* of the candidates */
         int32_t absent; /* an offline broker that has replicas and stays; -1: none */
 };
@@ -38,24 +37,42 @@ static bool any_leaving(const struct planner *p, const int32_t *ids, size_t n, b
         return false;
 }
 
-static struct candidate *find_candidate(const struct planner *p, int32_t id)
+static int by_id(const void *a, const void *b)
 {
-        for (size_t i = 0; i < p->n_candidates; i++)
-                if (p->candidates[i].id == id)
-                        return &p->candidates[i];
-        return NULL;
+        int32_t x = ((const struct balance_broker *)a)->id, y = ((const struct balance_broker *)b)->id;
+
+        return (x > y) - (x < y);
 }
 
-static void count_load(struct planner *p, const struct znode_partition *a, int sign)
+static struct balance_broker *find_candidate(const struct planner *p, int32_t id)
 {
-        for (size_t i = 0; i < a->n_replicas; i++) {
-                struct candidate *c = find_candidate(p, a->replicas[i]);
+        return bsearch(&(struct balance_broker){.id = id}, p->candidates, p->n_candidates,
+                       sizeof(*p->candidates), by_id);
+}
 
-                if (!c)
-                        continue;
-                c->replicas += sign;
-                c->preferred += i == 0 ? sign : 0;
-        }
+static bool is_in_scope(const struct planner *p, const struct metadata_response_topic *t)
+{
+        return !p->in->topic || wire_str_equal(t->name, p->in->topic);
+}
+
+/* Too few brokers is the only problem that waiting cannot solve, so it is the one to report. */
+static void explain(struct planner *p, const char *fmt, ...) printf_like(2, 3);
+static void explain(struct planner *p, const char *fmt, ...)
+{
+        va_list ap;
+
+        if (p->plan.too_few_brokers)
+                return;
+        va_start(ap, fmt);
+        (void)vsnprintf(p->plan.problem, sizeof(p->plan.problem), fmt, ap);
+        va_end(ap);
+}
+
+static const char *way_out(const struct planner *p)
+{
+        return decommission_is_rebalance(p->in)
+                       ? "start that broker, or decommission it"
+                       : "start that broker, or add it to the brokers to decommission";
 }
 
 /* --- which partitions move --- */
@@ -72,131 +89,141 @@ static int32_t find_absent(const struct planner *p, const struct metadata_respon
         return -1;
 }
 
-static bool is_same_rack(const struct candidate *a, const struct candidate *b)
-{
-        return a->rack.len > 0 && a->rack.len == b->rack.len &&
-               memcmp(a->rack.data, b->rack.data, (size_t)a->rack.len) == 0;
-}
-
-static size_t count_racks(const struct planner *p)
-{
-        size_t n = 0;
-
-        for (size_t i = 0; i < p->n_candidates; i++) {
-                bool is_first = p->candidates[i].rack.len > 0;
-
-                for (size_t k = 0; is_first && k < i; k++)
-                        is_first = !is_same_rack(&p->candidates[i], &p->candidates[k]);
-                n += is_first;
-        }
-        return n;
-}
-
 /* Metadata has no rack for an offline broker, which may be in the one that the partition would lack for good.
  */
-static bool awaits_rack(struct planner *p, const struct znode_partition *a)
+static bool awaits_rack(struct planner *p, const struct znode_partition *a, size_t factor)
 {
-        const bool must_share_rack = p->n_racks > 0 && p->n_racks < a->n_replicas;
+        const bool must_share_rack = p->n_racks > 0 && p->n_racks < factor;
 
         if (p->absent < 0 || !must_share_rack)
                 return false;
-        if (!p->plan.too_few_brokers)
-                (void)snprintf(p->plan.problem, sizeof(p->plan.problem),
-                               "partition %.249s-%d would get two replicas in one rack while broker %d is "
-                               "offline: start that broker, or add it to the brokers to decommission",
-                               a->topic, a->partition, p->absent);
+        explain(p, "partition %s-%d would get two replicas in one rack while broker %d is offline: %s",
+                a->topic, a->partition, p->absent, way_out(p));
         return true;
 }
 
-/* A reassignment completes only when the partition has a leader and all target replicas are in sync. */
-static bool can_complete(struct planner *p, const struct znode_partition *a, int32_t leader)
+static void explain_too_few(struct planner *p, const char *topic, size_t factor)
 {
-        char *problem = p->plan.problem;
-        size_t size = p->plan.too_few_brokers ? 0 : sizeof(p->plan.problem);
+        /* The brokers would give an internal topic its replicas back. */
+        const char *first = strncmp(topic, "__", 2) == 0
+                                    ? ", first in the brokers' *.replication.factor keys, and then"
+                                    : "";
+
+        if (decommission_is_rebalance(p->in))
+                explain(p, "replication factor %zu needs as many brokers, but only %zu are online", factor,
+                        p->n_candidates);
+        else if (p->n_candidates == 0)
+                explain(p, "no online broker would remain for topic %s: add a broker", topic);
+        else
+                explain(p,
+                        "topic %s has replication factor %zu, but only %zu online broker(s) would remain: "
+                        "add a "
+                        "broker, or lower the factor%s with stepdown rebalance --topic %s "
+                        "--replication-factor %zu --execute",
+                        topic, factor, p->n_candidates, first, topic, p->n_candidates);
+        p->plan.too_few_brokers = true;
+}
+
+/* A reassignment completes only when the partition has a leader and all target replicas are in sync. */
+static bool can_complete(struct planner *p, const struct znode_partition *a, int32_t leader, size_t factor)
+{
+        size_t droppable = a->n_replicas - MIN(factor, a->n_replicas);
 
         if (!cluster_is_live(p->in->metadata, leader)) {
-                (void)snprintf(problem, size,
-                               "partition %.249s-%d has no leader to copy from: if that persists, start a "
-                               "broker that has its data",
-                               a->topic, a->partition);
+                explain(p,
+                        "partition %s-%d has no leader to copy from: if that persists, start a broker that "
+                        "has its data",
+                        a->topic, a->partition);
                 return false;
         }
         for (size_t i = 0; i < a->n_replicas; i++)
-                if (!is_leaving(p, a->replicas[i]) && !find_candidate(p, a->replicas[i])) {
-                        (void)snprintf(problem, size,
-                                       "partition %.249s-%d needs broker %d, which is offline: start that "
-                                       "broker, or add it to the brokers to decommission",
-                                       a->topic, a->partition, a->replicas[i]);
+                if (!is_leaving(p, a->replicas[i]) && !find_candidate(p, a->replicas[i]) &&
+                    droppable-- == 0) {
+                        explain(p, "partition %s-%d needs broker %d, which is offline: %s", a->topic,
+                                a->partition, a->replicas[i], way_out(p));
                         return false;
                 }
-        if (a->n_replicas <= p->n_candidates)
-                return true;
-        /* The brokers would give an internal topic its replicas back. */
-        (void)snprintf(problem, size,
-                       "topic %.249s has replication factor %zu, but only %zu online broker(s) would remain: "
-                       "add a broker, or lower the factor with stepdown reassign%s",
-                       a->topic, a->n_replicas, p->n_candidates,
-                       strncmp(a->topic, "__", 2) == 0
-                               ? ", and first in the brokers' *.replication.factor keys"
-                               : "");
-        p->plan.too_few_brokers = true;
-        return false;
+        if (factor > p->n_candidates)
+                explain_too_few(p, a->topic, factor);
+        return factor <= p->n_candidates;
 }
 
-static int add_move(struct planner *p, struct znode_partition a)
+/* The next two return whether the plan may change the partition, and count it if it is blocked. */
+static bool admit_to_decommission(struct planner *p, const struct znode_partition *a,
+                                  const struct reassign_moving *m, int32_t leader)
 {
-        int32_t *copy = arena_alloc(p->arena, a.n_replicas, sizeof(*copy));
-
-        if (!copy)
-                return -ENOMEM;
-        p->plan.before.items[p->plan.before.n++] = a;
-        a.replicas = memcpy(copy, a.replicas, a.n_replicas * sizeof(*copy));
-        p->plan.moves.items[p->plan.moves.n++] = a;
-        return 0;
-}
-
-static int take_target(struct planner *p, const struct reassign_moving *m, struct znode_partition *a)
-{
-        a->n_replicas = 0;
-        a->replicas = arena_alloc(p->arena, m->n_replicas + 1, sizeof(*a->replicas));
-        if (!a->replicas)
-                return -ENOMEM;
-        for (size_t i = 0; i < m->n_replicas; i++)
-                if (!ids_contain(m->removing, (int64_t)m->n_removing, m->replicas[i]))
-                        a->replicas[a->n_replicas++] = m->replicas[i];
-        return 0;
-}
-
-static int visit_partition(struct planner *p, char *topic, const struct metadata_response_partition *now)
-{
-        const struct reassign_moving *m =
-                reassign_moving_find(p->in->moving, p->in->n_moving, topic, now->partition_index);
-        struct znode_partition a = {.topic = topic,
-                                    .partition = now->partition_index,
-                                    .replicas = now->replica_nodes.items,
-                                    .n_replicas = (size_t)MAX(now->replica_nodes.n, 0)};
-        bool affected = m ? any_leaving(p, m->replicas, m->n_replicas, false)
-                          : any_leaving(p, a.replicas, a.n_replicas, false);
-
-        if (m && take_target(p, m, &a) < 0)
-                return -ENOMEM;
-        count_load(p, &a, 1);
-        p->plan.remaining += affected;
+        p->plan.remaining += m ? any_leaving(p, m->replicas, m->n_replicas, false)
+                               : any_leaving(p, a->replicas, a->n_replicas, false);
         /* A running reassignment is redirected only if an offline leaving broker keeps it from completing. */
-        if (any_leaving(p, a.replicas, a.n_replicas, m != NULL)) {
-                if (can_complete(p, &a, now->leader_id) && !awaits_rack(p, &a))
-                        return add_move(p, a);
+        if (any_leaving(p, a->replicas, a->n_replicas, m != NULL)) {
+                if (can_complete(p, a, leader, a->n_replicas) && !awaits_rack(p, a, a->n_replicas))
+                        return true;
                 p->plan.blocked++;
         } else if (m) {
                 p->plan.unrelated += !any_leaving(p, m->removing, m->n_removing, false);
-                (void)can_complete(p, &a, now->leader_id); /* explains a stall */
+                (void)can_complete(p, a, leader, a->n_replicas); /* explains a stall */
         }
-        return 0;
+        return false;
+}
+
+static bool admit_to_rebalance(struct planner *p, const struct znode_partition *a,
+                               const struct reassign_moving *m, int32_t leader)
+{
+        size_t factor = (size_t)p->in->factor ?: a->n_replicas;
+
+        if (m) { /* it may be this command's own, from before an interruption */
+                p->plan.remaining++;
+                (void)can_complete(p, a, leader, a->n_replicas); /* explains a stall */
+                return false;
+        }
+        /* It already has the factor that was asked for, and an offline broker does not make that a failure.
+         */
+        if (p->in->factor > 0 && factor == a->n_replicas && p->absent >= 0)
+                return false;
+        if (can_complete(p, a, leader, factor) && (factor <= a->n_replicas || !awaits_rack(p, a, factor)))
+                return true;
+        p->plan.remaining++;
+        p->plan.blocked++;
+        return false;
+}
+
+static int visit_partition(struct planner *p, char *topic, const struct metadata_response_partition *now,
+                           double position)
+{
+        const struct reassign_moving *m =
+                reassign_moving_find(p->in->moving, p->in->n_moving, topic, now->partition_index);
+        struct znode_partition *a = &p->assigned[p->n_partitions];
+        struct balance_partition *b = &p->partitions[p->n_partitions++];
+
+        *a = (struct znode_partition){.topic = topic,
+                                      .partition = now->partition_index,
+                                      .replicas = now->replica_nodes.items,
+                                      .n_replicas = (size_t)MAX(now->replica_nodes.n, 0)};
+        if (m) {
+                a->replicas = arena_alloc(p->arena, m->n_replicas + 1, sizeof(*a->replicas));
+                if (!a->replicas)
+                        return -ENOMEM;
+                a->n_replicas = reassign_moving_side(m, MOVING_TARGET, a->replicas);
+        }
+        *b = (struct balance_partition){.before = a->replicas,
+                                        .n_before = a->n_replicas,
+                                        .isr = now->isr_nodes.items,
+                                        .n_isr = (size_t)MAX(now->isr_nodes.n, 0),
+                                        .position = position};
+        b->is_fixed = a->n_replicas == 0 ||
+                      !(decommission_is_rebalance(p->in) ? admit_to_rebalance(p, a, m, now->leader_id)
+                                                         : admit_to_decommission(p, a, m, now->leader_id));
+        b->n_replicas = b->is_fixed || p->in->factor == 0 ? a->n_replicas : (size_t)p->in->factor;
+        b->replicas = arena_alloc(p->arena, MAX(b->n_before, b->n_replicas) + 1, sizeof(*b->replicas));
+        p->plan.misled += a->n_replicas > 0 && a->replicas[0] != now->leader_id &&
+                          ids_contain(b->isr, (int64_t)b->n_isr, a->replicas[0]);
+        return b->replicas ? 0 : -ENOMEM;
 }
 
 static int visit_topic(struct planner *p, const struct metadata_response_topic *t)
 {
         char *name = arena_strndup(p->arena, t->name.data, (size_t)t->name.len);
+        double offset = (double)(t - p->in->metadata->topics.items) * GOLDEN_RATIO;
         int r = 0;
 
         if (!name)
@@ -205,108 +232,119 @@ static int visit_topic(struct planner *p, const struct metadata_response_topic *
                 p->plan.remaining++;
                 p->plan.blocked++;
                 if (!p->plan.problem[0])
-                        (void)snprintf(p->plan.problem, sizeof(p->plan.problem),
-                                       "the replicas of topic %.249s are not known yet", name);
+                        explain(p, "the replicas of topic %s are not known yet", name);
         }
+        offset -= (double)(int64_t)offset;
         for (int32_t i = 0; r == 0 && i < t->partitions.n; i++)
-                r = visit_partition(p, name, &t->partitions.items[i]);
+                r = visit_partition(p, name, &t->partitions.items[i], (i + offset) / t->partitions.n);
         return r;
+}
+
+static void count_elsewhere(struct planner *p, const struct metadata_response_topic *t)
+{
+        for (int32_t i = 0; i < t->partitions.n; i++)
+                for (int32_t k = 0; k < t->partitions.items[i].replica_nodes.n; k++) {
+                        struct balance_broker *c =
+                                find_candidate(p, t->partitions.items[i].replica_nodes.items[k]);
+
+                        if (c)
+                                c->elsewhere++;
+                }
 }
 
 /* --- where they go --- */
 
-static bool shares_rack(const struct planner *p, const struct znode_partition *a, const struct candidate *c)
+static void count_share(struct planner *p, const struct znode_partition *a, bool is_after)
 {
-        for (size_t i = 0; c->rack.len > 0 && i < a->n_replicas; i++) {
-                const struct candidate *other = find_candidate(p, a->replicas[i]);
+        for (size_t i = 0; i < a->n_replicas; i++) {
+                const struct balance_broker *c = find_candidate(p, a->replicas[i]);
+                struct broker_share *s = c ? &p->plan.shares[c - p->candidates] : NULL;
 
-                if (other && is_same_rack(other, c))
-                        return true;
-        }
-        return false;
-}
-
-/* An unused rack first, then the fewest replicas. Ties go to the broker that was chosen least recently, which
- * spreads each topic and lets a later pass leave a local optimum. */
-static int32_t choose_replica(struct planner *p, const struct znode_partition *a)
-{
-        struct candidate *best = NULL;
-
-        for (size_t i = 0; i < p->n_candidates; i++) {
-                struct candidate *c = &p->candidates[i];
-                int64_t order;
-
-                if (ids_contain(a->replicas, (int64_t)a->n_replicas, c->id))
+                if (!s)
                         continue;
-                order = best ? shares_rack(p, a, c) - shares_rack(p, a, best) : -1;
-                if (order == 0)
-                        order = c->replicas - best->replicas;
-                if (order == 0)
-                        order = c->chosen_at - best->chosen_at;
-                if (order < 0 || (order == 0 && c->id < best->id))
-                        best = c;
-        }
-        assert(best); /* can_complete() */
-        best->chosen_at = ++p->choices;
-        return best->id;
-}
-
-static void choose_leader(const struct planner *p, struct znode_partition *a)
-{
-        for (size_t i = 1; i < a->n_replicas; i++) {
-                const struct candidate *first = find_candidate(p, a->replicas[0]),
-                                       *c = find_candidate(p, a->replicas[i]);
-
-                assert(first && c);
-                if (c->preferred < first->preferred) {
-                        a->replicas[0] = c->id;
-                        a->replicas[i] = first->id;
-                }
+                (is_after ? &s->after : &s->before)->replicas++;
+                (is_after ? &s->after : &s->before)->leaders += i == 0;
         }
 }
 
-static void place(struct planner *p, const struct znode_partition *before, struct znode_partition *a)
+static int place(struct planner *p)
 {
-        count_load(p, a, -1);
-        memcpy(a->replicas, before->replicas, a->n_replicas * sizeof(*a->replicas));
-        for (size_t i = 0; i < a->n_replicas; i++)
-                if (is_leaving(p, a->replicas[i]))
-                        a->replicas[i] = choose_replica(p, a);
-        choose_leader(p, a);
-        count_load(p, a, 1);
+        const bool evens_out = decommission_is_rebalance(p->in) && p->in->factor == 0;
+        const struct balance_input in = {p->candidates, p->n_candidates, p->partitions, p->n_partitions,
+                                         evens_out ? BALANCE_ALL : BALANCE_NEEDED};
+        int r;
+
+        /* Without a broker or a topic the counts are wrong, and the next rebalance would move replicas back.
+         */
+        for (size_t i = 0; evens_out && p->plan.blocked > 0 && i < p->n_partitions; i++)
+                p->partitions[i].is_fixed = true;
+        r = balance_plan(p->arena, &in);
+        for (size_t i = 0; r == 0 && i < p->n_partitions; i++) {
+                struct znode_partition before = p->assigned[i], after = before;
+
+                after.replicas = p->partitions[i].replicas;
+                after.n_replicas = p->partitions[i].n_replicas;
+                count_share(p, &before, false);
+                count_share(p, &after, true);
+                if (!balance_is_changed(&p->partitions[i]))
+                        continue;
+                p->plan.before.items[p->plan.before.n++] = before;
+                p->plan.moves.items[p->plan.moves.n++] = after;
+                p->plan.remaining += decommission_is_rebalance(p->in);
+        }
+        return r;
+}
+
+static int set_up(struct planner *p)
+{
+        const struct metadata_response *m = p->in->metadata;
+        size_t brokers = (size_t)MAX(m->brokers.n, 1), partitions = 1;
+
+        for (int32_t i = 0; i < m->topics.n; i++)
+                partitions += (size_t)MAX(m->topics.items[i].partitions.n, 0);
+        p->candidates = arena_alloc(p->arena, brokers, sizeof(*p->candidates));
+        p->plan.shares = arena_alloc(p->arena, brokers, sizeof(*p->plan.shares));
+        p->partitions = arena_alloc(p->arena, partitions, sizeof(*p->partitions));
+        p->assigned = arena_alloc(p->arena, partitions, sizeof(*p->assigned));
+        p->plan.moves.items = arena_alloc(p->arena, partitions, sizeof(*p->plan.moves.items));
+        p->plan.before.items = arena_alloc(p->arena, partitions, sizeof(*p->plan.before.items));
+        if (!p->candidates || !p->plan.shares || !p->partitions || !p->assigned || !p->plan.moves.items ||
+            !p->plan.before.items)
+                return -ENOMEM;
+        for (int32_t i = 0; i < m->brokers.n; i++) {
+                const struct metadata_response_broker *b = &m->brokers.items[i];
+
+                if (is_leaving(p, b->node_id) || find_candidate(p, b->node_id))
+                        continue;
+                p->candidates[p->n_candidates++] = (struct balance_broker){.id = b->node_id, .rack = b->rack};
+                qsort(p->candidates, p->n_candidates, sizeof(*p->candidates), by_id);
+        }
+        for (const struct balance_broker *c = p->candidates; c < p->candidates + p->n_candidates; c++)
+                p->plan.shares[p->plan.n_shares++] = (struct broker_share){.id = c->id, .rack = c->rack};
+        p->n_racks = balance_count_racks(p->candidates, p->n_candidates);
+        for (int32_t i = 0; p->absent < 0 && i < m->topics.n; i++)
+                p->absent = find_absent(p, &m->topics.items[i]);
+        return 0;
 }
 
 int decommission_plan(struct arena *arena, const struct decommission_input *in, struct decommission_plan *ret)
 {
         const struct metadata_response *m = in->metadata;
         struct planner p = {.arena = arena, .in = in, .absent = -1};
-        size_t partitions = 0;
-        int r = 0;
+        int r = set_up(&p);
 
-        for (int32_t i = 0; i < m->topics.n; i++)
-                partitions += (size_t)MAX(m->topics.items[i].partitions.n, 0);
-        p.candidates = arena_alloc(arena, (size_t)MAX(m->brokers.n, 1), sizeof(*p.candidates));
-        p.plan.moves.items = arena_alloc(arena, partitions + 1, sizeof(*p.plan.moves.items));
-        p.plan.before.items = arena_alloc(arena, partitions + 1, sizeof(*p.plan.before.items));
-        if (!p.candidates || !p.plan.moves.items || !p.plan.before.items)
-                return -ENOMEM;
-        for (int32_t i = 0; i < m->brokers.n; i++) {
-                const struct metadata_response_broker *b = &m->brokers.items[i];
-
-                if (!is_leaving(&p, b->node_id) && !find_candidate(&p, b->node_id))
-                        p.candidates[p.n_candidates++] =
-                                (struct candidate){.id = b->node_id, .rack = b->rack};
-        }
-        p.n_racks = count_racks(&p);
-        for (int32_t i = 0; p.absent < 0 && i < m->topics.n; i++)
-                p.absent = find_absent(&p, &m->topics.items[i]);
+        assert(decommission_is_rebalance(in) || !in->topic);
+        assert(in->factor == 0 || (in->factor > 0 && in->topic));
         for (int32_t i = 0; r == 0 && i < m->topics.n; i++)
-                r = visit_topic(&p, &m->topics.items[i]);
-        if (r < 0)
-                return r;
-        for (int pass = 0; pass < PASSES; pass++)
-                for (size_t i = 0; i < p.plan.moves.n; i++)
-                        place(&p, &p.plan.before.items[i], &p.plan.moves.items[i]);
-        *ret = p.plan;
-        return 0;
+                if (is_in_scope(&p, &m->topics.items[i]))
+                        r = visit_topic(&p, &m->topics.items[i]);
+                else
+                        count_elsewhere(&p, &m->topics.items[i]);
+        for (size_t i = 0; in->topic && i < in->n_moving; i++)
+                p.plan.unrelated += strcmp(in->moving[i].topic, in->topic) != 0;
+        if (r == 0)
+                r = place(&p);
+        if (r == 0)
+                *ret = p.plan;
+        return r;
 }

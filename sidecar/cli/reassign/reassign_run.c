@@ -124,7 +124,7 @@ static int no_results(struct reassign *x, int r)
 {
         if (r == -EBUSY)
                 return cli_fail(CLI_INCOMPLETE, "reassign", "%s", x->c->error);
-        return r == -EPROTO ? refuse(x->c->error) : cluster_fail(x->c, r);
+        return r == -EPROTO || r == -ENOSPC ? refuse(x->c->error) : cluster_fail(x->c, r);
 }
 
 /* --- plan --- */
@@ -132,15 +132,13 @@ static int no_results(struct reassign *x, int r)
 static int plan(struct reassign *x)
 {
         char error[JSON_FILE_TEXT_SIZE];
-        struct reassign_moving *moving = NULL;
-        size_t n_moving = 0;
         int r;
 
-        r = cluster_moving(x->c, &moving, &n_moving);
+        r = cluster_moving(x->c, &x->moving, &x->n_moving);
         if (r == 0)
                 r = cluster_metadata(x->c, NULL, &x->m);
         if (r == 0) /* a new plan keeps the replication factor that a running move is about to give */
-                r = reassign_moving_apply(&x->c->arena, moving, n_moving, MOVING_TARGET, x->m);
+                r = reassign_moving_apply(&x->c->arena, x->moving, x->n_moving, MOVING_TARGET, x->m);
         if (r != 0)
                 return no_results(x, r);
         if (x->o->topics_file) {
@@ -149,7 +147,7 @@ static int plan(struct reassign *x)
                         return r == -EINVAL ? refuse(error) : cluster_fail(x->c, r);
         }
         /* The way back, and what must be copied, are measured from the replicas that have the records. */
-        if (reassign_moving_apply(&x->c->arena, moving, n_moving, MOVING_ORIGIN, x->m) < 0)
+        if (reassign_moving_apply(&x->c->arena, x->moving, x->n_moving, MOVING_ORIGIN, x->m) < 0)
                 return cluster_fail(x->c, -ENOMEM);
         x->skipped += partitions_drop_unknown(&x->list, x->m, DOING);
         partitions_sort(&x->list);
@@ -232,6 +230,16 @@ static int refuse_second(struct reassign *x)
         return status;
 }
 
+static int require_space(struct reassign *x)
+{
+        struct reassign_size size;
+        int r = reassign_size_ask_with(x->c, &x->list, &x->before, x->moving, x->n_moving, x->m, &size);
+
+        if (r == 0)
+                r = reassign_size_require_space(x->c, &size, true);
+        return r < 0 ? no_results(x, r) : CLI_OK;
+}
+
 /* Before the first byte is copied; those who do not ask for it leave everything as it is. */
 static int set_throttle(struct reassign *x)
 {
@@ -263,7 +271,7 @@ static int execute_by_kafka(struct reassign *x, struct reassign_result *results)
 {
         int status, r;
 
-        status = refuse_second(x);
+        status = refuse_second(x) ?: require_space(x);
         if (status != CLI_OK)
                 return status;
         print_before(x);
@@ -282,7 +290,9 @@ static int execute_by_zookeeper(struct reassign *x)
         print_before(x);
         r = zk_cluster_submitted(x->c->zk, ZNODE_REASSIGN,
                                  &now); /* the throttle of another move is its own */
-        status = r < 0 ? cluster_fail(x->c, r) : now.n > 0 ? in_progress(&now) : set_throttle(x);
+        status = r < 0       ? cluster_fail(x->c, r)
+                 : now.n > 0 ? in_progress(&now)
+                             : (require_space(x) ?: set_throttle(x));
         znode_partitions_done(&now);
         if (status != CLI_OK)
                 return status;

@@ -4,6 +4,7 @@
 #include "base/arena.h"
 #include "cli/kafka/cluster.h"
 #include "cli/kafka/json_file.h"
+#include "cli/kafka/moving.h"
 
 struct reassign_options {
         struct cluster_options where;
@@ -27,6 +28,8 @@ struct reassign {
         bool throttled;      /* it was set for this move */
         const char *cleared; /* what became of a throttle that there was: "removed", "kept" */
         struct metadata_response *m;
+        struct reassign_moving *moving; /* when the plan was made */
+        size_t n_moving;
 };
 
 /* What @x->mode says. Returns the exit status. */

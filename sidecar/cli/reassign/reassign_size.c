@@ -12,13 +12,16 @@
 #include "wire/describe_log_dirs.h"
 #include "wire/error.h"
 
-#define MAX_VERSION 4
-#define WAIT_MS     5000
+#define MAX_VERSION   4
+#define WAIT_MS       5000
+#define SPARE_PERCENT 5 /* of a broker's disks, for the writes that arrive during the move */
 
 struct sizing {
         struct cluster *c;
         const struct znode_partition_list *wanted, *before;
         const struct metadata_response *m;
+        const struct reassign_moving *moving;
+        size_t n_moving;
         int64_t *bytes; /* of each partition; -1: not known */
         struct reassign_size *out;
         size_t cap;
@@ -123,7 +126,8 @@ static int fill_request(const struct sizing *s, struct describe_log_dirs_request
 
 /* --- the answers --- */
 
-static void take_topic(struct sizing *s, const struct describe_log_dirs_response_topic *t)
+static void take_topic(struct sizing *s, struct reassign_load *load,
+                       const struct describe_log_dirs_response_topic *t)
 {
         char name[TOPIC_NAME_FOLDED_SIZE];
 
@@ -135,9 +139,13 @@ static void take_topic(struct sizing *s, const struct describe_log_dirs_response
                 const struct znode_partition *found = partitions_find(s->wanted, name, p->partition_index);
                 size_t at = found ? (size_t)(found - s->wanted->items) : 0;
 
-                /* What lags is smaller: the largest is what the leader has to send. */
-                if (found && !p->is_future_key)
+                if (!found || p->is_future_key)
+                        continue;
+                if (is_there(&s->before->items[at],
+                             load->broker)) /* what lags is smaller than the leader's */
                         s->bytes[at] = MAX(s->bytes[at], p->partition_size);
+                else if (is_there(found, load->broker)) /* a running move has copied so much */
+                        load->in_bytes -= p->partition_size;
         }
 }
 
@@ -156,10 +164,11 @@ static void take_answer(struct sizing *s, struct reassign_load *load,
 {
         for (int32_t i = 0; i < res->results.n; i++) {
                 for (int32_t k = 0; k < res->results.items[i].topics.n; k++)
-                        take_topic(s, &res->results.items[i].topics.items[k]);
-                if (is_new_volume(res, i))
-                        load->free_bytes =
-                                MAX(load->free_bytes, INT64_C(0)) + res->results.items[i].usable_bytes;
+                        take_topic(s, load, &res->results.items[i].topics.items[k]);
+                if (!is_new_volume(res, i))
+                        continue;
+                load->free_bytes = MAX(load->free_bytes, INT64_C(0)) + res->results.items[i].usable_bytes;
+                load->total_bytes += res->results.items[i].total_bytes;
         }
 }
 
@@ -197,43 +206,140 @@ static void add_up(struct sizing *s)
                 const struct metadata_response_topic *t = cluster_topic(s->m, to->topic);
                 const struct metadata_response_partition *p = t ? cluster_partition(t, to->partition) : NULL;
                 struct reassign_load *leader = p ? load_of(s, p->leader_id) : NULL;
+                const struct reassign_moving *m =
+                        reassign_moving_find(s->moving, s->n_moving, to->topic, to->partition);
+                int64_t bytes = MAX(s->bytes[i], INT64_C(0));
                 size_t n = count_new(s, i);
 
                 s->out->replicas += n;
-                if (s->bytes[i] < 0) {
-                        s->out->unknown += n;
-                        continue;
-                }
-                s->out->bytes += s->bytes[i] * (int64_t)n;
+                s->out->unknown += s->bytes[i] < 0 ? n : 0;
                 if (leader)
-                        leader->out_bytes += s->bytes[i] * (int64_t)n;
-                for (size_t k = 0; k < to->n_replicas; k++)
-                        if (!is_there(&s->before->items[i], to->replicas[k]))
-                                load_of(s, to->replicas[k])->in_bytes += s->bytes[i];
+                        leader->out_bytes += bytes * (int64_t)n;
+                for (size_t k = 0; k < to->n_replicas; k++) {
+                        struct reassign_load *load = is_there(&s->before->items[i], to->replicas[k])
+                                                             ? NULL
+                                                             : load_of(s, to->replicas[k]);
+
+                        if (!load)
+                                continue;
+                        load->in_bytes += bytes;
+                        load->receives |= !m || !ids_contain(m->adding, (int64_t)m->n_adding, load->broker);
+                }
         }
+        for (size_t i = 0; i < s->out->n_loads; i++) {
+                s->out->loads[i].in_bytes = MAX(s->out->loads[i].in_bytes, INT64_C(0));
+                s->out->bytes += s->out->loads[i].in_bytes;
+        }
+}
+
+static int measure(struct sizing *s)
+{
+        int r;
+
+        *s->out = (struct reassign_size){0};
+        s->bytes = arena_alloc(&s->c->arena, s->wanted->n + 1, sizeof(*s->bytes));
+        if (!s->bytes)
+                return -ENOMEM;
+        for (size_t i = 0; i < s->wanted->n; i++)
+                s->bytes[i] = -1;
+        r = add_loads(s);
+        if (s->out->n_loads > 0)
+                qsort(s->out->loads, s->out->n_loads, sizeof(*s->out->loads), by_broker);
+        if (r == 0 && s->out->n_loads > 0)
+                r = ask_all(s);
+        if (r == 0)
+                add_up(s);
+        return r;
 }
 
 int reassign_size_ask(struct cluster *c, const struct znode_partition_list *wanted,
                       const struct znode_partition_list *before, const struct metadata_response *m,
                       struct reassign_size *ret)
 {
-        struct sizing s = {.c = c, .wanted = wanted, .before = before, .m = m, .out = ret};
-        int r;
+        return reassign_size_ask_with(c, wanted, before, NULL, 0, m, ret);
+}
 
-        *ret = (struct reassign_size){0};
-        s.bytes = arena_alloc(&c->arena, wanted->n + 1, sizeof(*s.bytes));
-        if (!s.bytes)
+/* A copy of @l, with @side of each running move that it does not name. Sorted. */
+static int join(struct sizing *s, const struct znode_partition_list *l, enum moving_side side,
+                struct znode_partition_list *ret)
+{
+        struct arena *a = &s->c->arena;
+
+        *ret = (struct znode_partition_list){
+                .items = arena_alloc(a, l->n + s->n_moving + 1, sizeof(*l->items))};
+        if (!ret->items)
                 return -ENOMEM;
-        for (size_t i = 0; i < wanted->n; i++)
-                s.bytes[i] = -1;
-        r = add_loads(&s);
-        if (ret->n_loads > 0)
-                qsort(ret->loads, ret->n_loads, sizeof(*ret->loads), by_broker);
-        if (r == 0 && ret->n_loads > 0)
-                r = ask_all(&s);
+        for (; ret->n < l->n; ret->n++)
+                ret->items[ret->n] = l->items[ret->n];
+        for (size_t i = 0; i < s->n_moving; i++) {
+                const struct reassign_moving *m = &s->moving[i];
+                struct znode_partition p = {.topic = (char *)m->topic, .partition = m->partition};
+
+                if (partitions_find(l, m->topic, m->partition))
+                        continue;
+                p.replicas = arena_alloc(a, m->n_replicas + 1, sizeof(*p.replicas));
+                if (!p.replicas)
+                        return -ENOMEM;
+                p.n_replicas = reassign_moving_side(m, side, p.replicas);
+                ret->items[ret->n++] = p;
+        }
+        partitions_sort(ret);
+        return 0;
+}
+
+int reassign_size_ask_with(struct cluster *c, const struct znode_partition_list *wanted,
+                           const struct znode_partition_list *before, const struct reassign_moving *moving,
+                           size_t n_moving, const struct metadata_response *m, struct reassign_size *ret)
+{
+        struct znode_partition_list to, from;
+        struct sizing s = {.c = c,
+                           .wanted = &to,
+                           .before = &from,
+                           .m = m,
+                           .moving = moving,
+                           .n_moving = n_moving,
+                           .out = ret};
+        int r = join(&s, wanted, MOVING_TARGET, &to);
+
         if (r == 0)
-                add_up(&s);
-        return r;
+                r = join(&s, before, MOVING_ORIGIN, &from);
+        return r < 0 ? r : measure(&s);
+}
+
+/* Nothing is credited for the replicas that leave, because they may be deleted last. A disk that is nearly
+ * full still takes a small replica, or else no broker could be replaced. */
+static bool would_fill(const struct reassign_load *l)
+{
+        int64_t spare = MIN(l->total_bytes / 100 * SPARE_PERCENT, l->free_bytes / 2);
+
+        return l->receives && l->free_bytes >= 0 && l->in_bytes > l->free_bytes - spare;
+}
+
+int reassign_size_require_space(struct cluster *c, const struct reassign_size *s, bool warns)
+{
+        bool is_unknown = s->unknown > 0;
+        char bytes[32], room[32];
+
+        for (size_t i = 0; i < s->n_loads; i++) {
+                const struct reassign_load *l = &s->loads[i];
+
+                is_unknown |= l->receives && l->free_bytes < 0;
+                if (!would_fill(l))
+                        continue;
+                format_bytes(l->in_bytes, bytes);
+                format_bytes(l->free_bytes, room);
+                (void)snprintf(
+                        c->error, sizeof(c->error),
+                        "the move would fill the disk of broker %d, which would receive %s and has %s free: "
+                        "add disk space or brokers, shorten the retention, or move fewer replicas",
+                        l->broker, bytes, room);
+                return -ENOSPC;
+        }
+        if (is_unknown && warns)
+                (void)fprintf(stderr,
+                              "stepdown %s: warning: cannot verify that the copies fit on the disks: %s\n",
+                              c->verb, s->why[0] ? s->why : "a broker reports no sizes");
+        return 0;
 }
 
 /* --- what is said --- */
@@ -272,7 +378,7 @@ void reassign_size_print(const struct reassign_size *s, int64_t rate, FILE *to)
         for (size_t i = 0; i < s->n_loads; i++) {
                 const struct reassign_load *l = &s->loads[i];
 
-                if (l->free_bytes < 0 || l->in_bytes <= l->free_bytes)
+                if (!would_fill(l))
                         continue;
                 format_bytes(l->in_bytes, bytes);
                 format_bytes(l->free_bytes, room);

@@ -6,15 +6,17 @@
 #include <jansson.h>
 
 #include "cli/kafka/cluster.h"
+#include "cli/kafka/moving.h"
 
 struct reassign_load {
         int32_t broker;
         int64_t in_bytes, out_bytes;
-        int64_t free_bytes; /* on all of its volumes; -1: not known */
+        int64_t free_bytes, total_bytes; /* on all of its volumes; free_bytes -1: not known */
+        bool receives;                   /* a replica that no running move gives it yet */
 };
 
 struct reassign_size {
-        int64_t bytes;
+        int64_t bytes;               /* without those that are copied already */
         size_t replicas;             /* that are new where they go */
         size_t unknown;              /* of these, whose size nobody told */
         struct reassign_load *loads; /* brokers that send or get; in the cluster's arena */
@@ -27,6 +29,14 @@ struct reassign_size {
 int reassign_size_ask(struct cluster *c, const struct znode_partition_list *wanted,
                       const struct znode_partition_list *before, const struct metadata_response *m,
                       struct reassign_size *ret) must_check;
+/* The same for @wanted together with the running moves that it does not replace. */
+int reassign_size_ask_with(struct cluster *c, const struct znode_partition_list *wanted,
+                           const struct znode_partition_list *before, const struct reassign_moving *moving,
+                           size_t n_moving, const struct metadata_response *m, struct reassign_size *ret)
+        must_check;
+/* -ENOSPC, with the cause in c->error, if the copies would fill a broker's disks. Only a report can prove
+ * that, so what is unknown passes, with a line on stderr if @warns. */
+int reassign_size_require_space(struct cluster *c, const struct reassign_size *s, bool warns) must_check;
 /* At least so long with @rate bytes a second to and from each broker. */
 int64_t reassign_size_ms(const struct reassign_size *s, int64_t rate);
 /* For people, some lines; @rate 0: no throttle. */

@@ -391,7 +391,7 @@ static int clear_offline(struct cluster *c, const int32_t *sources, int32_t n_so
 }
 
 int reassign_throttle_clear_from(struct cluster *c, const int32_t *sources, int32_t n_sources,
-                                 const struct metadata_response *m, bool *ret_was)
+                                 const char *topic, const struct metadata_response *m, bool *ret_was)
 {
         size_t total = (size_t)MAX(m->topics.n, 0), n = 0;
         const char **topics = arena_alloc(&c->arena, total + 1, sizeof(*topics));
@@ -411,7 +411,8 @@ int reassign_throttle_clear_from(struct cluster *c, const int32_t *sources, int3
                 return r;
         for (size_t i = 0; i < total; i++)
                 for (int32_t k = 0; k < n_sources; k++)
-                        if (names_source(lists[i], &m->topics.items[i], sources[k])) {
+                        if ((!topic || strcmp(topic, topics[i]) == 0) &&
+                            names_source(lists[i], &m->topics.items[i], sources[k])) {
                                 topics[n++] = topics[i];
                                 break;
                         }

@@ -46,7 +46,11 @@ static void fill(struct fixture *f, int32_t brokers, int32_t partitions, int32_t
 
 static void plan(struct fixture *f, int32_t leaving, const struct reassign_moving *moving)
 {
-        struct decommission_input in = {&leaving, 1, &f->metadata, moving, moving != NULL};
+        struct decommission_input in = {.leaving = &leaving,
+                                        .n_leaving = 1,
+                                        .metadata = &f->metadata,
+                                        .moving = moving,
+                                        .n_moving = moving != NULL};
 
         assert_int_equal(decommission_plan(&f->arena, &in, &f->plan), 0);
 }
@@ -149,6 +153,44 @@ static void a_topic_without_metadata_is_not_assumed_empty(void **state)
         assert_true(f.plan.remaining == 1 && f.plan.blocked == 1);
 }
 
+static void rebalance(struct fixture *f, const char *topic, int32_t factor)
+{
+        const struct decommission_input in = {.topic = topic, .factor = factor, .metadata = &f->metadata};
+
+        assert_int_equal(decommission_plan(&f->arena, &in, &f->plan), 0);
+}
+
+static void a_rebalance_moves_nothing_while_a_broker_with_replicas_is_offline(void **state)
+{
+        cleanup_with(fixture_done) struct fixture f = {0};
+
+        (void)state;
+        fill(&f, 3, 30, 1);
+        f.brokers[2].node_id = 7;
+        rebalance(&f, NULL, 0);
+        assert_true(f.plan.moves.n == 0 && f.plan.blocked == 10);
+        f.brokers[3].node_id = 2;
+        f.metadata.brokers.n = 4;
+        rebalance(&f, NULL, 0);
+        assert_true(f.plan.moves.n == 7 && f.plan.blocked == 0);
+}
+
+static void a_lower_factor_drops_the_offline_broker(void **state)
+{
+        cleanup_with(fixture_done) struct fixture f = {0};
+
+        (void)state;
+        fill(&f, 3, 2, 3);
+        f.metadata.brokers.n = 2;
+        plan(&f, 2, NULL);
+        assert_non_null(
+                strstr(f.plan.problem, "stepdown rebalance --topic t --replication-factor 2 --execute"));
+        rebalance(&f, "t", 2);
+        assert_true(f.plan.moves.n == 2 && f.plan.blocked == 0);
+        for (size_t i = 0; i < f.plan.moves.n; i++)
+                assert_false(ids_contain(f.plan.moves.items[i].replicas, 2, 2));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -157,6 +199,8 @@ int main(void)
                 cmocka_unit_test(a_move_waits_for_a_broker_that_may_be_in_the_missing_rack),
                 cmocka_unit_test(a_reassignment_is_redirected_only_from_an_offline_broker),
                 cmocka_unit_test(a_topic_without_metadata_is_not_assumed_empty),
+                cmocka_unit_test(a_rebalance_moves_nothing_while_a_broker_with_replicas_is_offline),
+                cmocka_unit_test(a_lower_factor_drops_the_offline_broker),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

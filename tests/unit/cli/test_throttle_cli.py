@@ -193,7 +193,7 @@ class Throttle(ClusterCase):
         root = self.zk.cluster(topics=TOPICS)
         self.zk.client.make(root + "/config/topics/a", b'{"version":1,"config":{"retention.ms":"5"}}')
         r = self.zookeeper(root, "reassign", *self.manual(), "--execute", "--throttle", 2000000)
-        self.expect(r, OK, err="")
+        self.expect(r, OK, err=["cannot verify that the copies fit"])
         self.assertEqual(r.out.splitlines(keepends=True)[2:], [
             WARNING, "The inter-broker throttle limit was set to 2000000 B/s\n",
             "Successfully started reassignment of partitions [a,0], [a,1]\n"])

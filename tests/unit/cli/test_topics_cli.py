@@ -444,6 +444,21 @@ class Reassign(ClusterCase):
             {"partition_index": 0, "replicas": [2, 3]}, {"partition_index": 1, "replicas": [3, 1]}]}])
         self.assertIsNone(self.broker.asked("ListPartitionReassignments")[0]["body"]["topics"])
 
+    def test_execute_rejects_what_would_fill_a_disk(self):
+        """Broker 3 is to receive 1 GB. The bytes that a running move has copied there are not counted again."""
+        running = {"topics": [{"name": "a", "partitions": [
+            {"partition_index": 1, "replicas": [2, 3], "adding_replicas": [3]}]}]}
+        for moving, copied, free, status in (({}, {}, 3 * 10**9, OK), ({}, {}, 15 * 10**8, FAILED),
+                                             (running, {}, 3 * 10**9, FAILED), (running, {1: 10**9}, 3 * 10**9, OK)):
+            full = self.dirs({0: 10**9, 1: 10**9})
+            self.broker.script(Metadata=METADATA, ListPartitionReassignments=moving,
+                               DescribeLogDirs=[full, full, self.dirs(copied, free)],
+                               AlterPartitionReassignments=self.altered((0, 0, None)))
+            plan = self.manual({"partitions": self.MANUAL["partitions"][:1]})
+            r = self.kafka("reassign", *plan, "--execute", "--additional")
+            self.expect(r, status, err=["would fill the disk of broker 3"] if status else "")
+            self.assertEqual(len(self.broker.asked("AlterPartitionReassignments")), status == OK)
+
     def test_execute_takes_the_old_tools_argument(self):
         self.broker.script(Metadata=METADATA, ListPartitionReassignments={},
                            AlterPartitionReassignments=self.altered((0, 0, None), (1, 0, None)))
@@ -501,7 +516,7 @@ class Reassign(ClusterCase):
         root = self.zk.cluster(topics=TOPICS)
         r = self.zookeeper(root, "reassign", *self.manual(), "--execute")
         self.expect(r, OK, self.CURRENT + self.BEFORE + "\n"
-                    "Successfully started reassignment of partitions [a,0], [a,1]\n", "")
+                    "Successfully started reassignment of partitions [a,0], [a,1]\n", ["cannot verify that the copies fit"])
         written = self.zk.client.get(root + "/admin/reassign_partitions")
         self.assertEqual(written, json.dumps(self.MANUAL, separators=(",", ":")).encode())
         r = self.zookeeper(root, "reassign", *self.manual(), "--execute", "--json")

@@ -105,6 +105,9 @@ class FakeBroker:
     def script(self, versions=None, **answers):
         """Each answer: one body, or a list of them."""
         answers.setdefault("ListPartitionReassignments", {})
+        if "AlterPartitionReassignments" in answers:
+            empty = [{"name": t, "partitions": [{"partition_index": i} for i in (0, 1)]} for t in TOPICS]
+            answers.setdefault("DescribeLogDirs", {"results": [{"total_bytes": 9, "usable_bytes": 9, "topics": empty}]})
         listed = {k: v if isinstance(v, list) else [v] for k, v in answers.items()}
         self.process.stdin.write(json.dumps({"versions": versions or {}, "answers": listed}) + "\n")
         self.process.stdin.flush()
