@@ -1,6 +1,7 @@
 #include "base/throttled_list.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 
 #define SPACE " \t\r\n"
@@ -75,4 +76,18 @@ bool throttled_list_has(const char *list, int32_t partition, int32_t broker)
                 if (p == partition && b == broker)
                         return true;
         return false;
+}
+
+enum throttled_scope throttled_list_scope(const char *list)
+{
+        if (!list || !strpbrk(list, "*:"))
+                return THROTTLED_NONE;
+        return strchr(list, '*') ? THROTTLED_ALL : THROTTLED_SOME;
+}
+
+bool throttled_list_may_overflow(int32_t partitions, int32_t factor, int32_t broker)
+{
+        int64_t entry_bytes = snprintf(NULL, 0, "%d:%d,", partitions, broker) + 1;
+
+        return entry_bytes * partitions * factor > THROTTLED_LIST_MAX_BYTES;
 }

@@ -53,6 +53,7 @@ static void forget_cluster(struct controller *c)
         log_dirs_forget(c);
         reassign_forget(c);
         configs_forget(c);
+        throttles_forget(c);
         topic_settings_forget(c);
         deletion_forget(c);
         slot_forget(c);
@@ -108,6 +109,7 @@ static int on_tick(struct loop *l, void *userdata)
         demotion_tick(c);
         roster_tick(c);
         replica_growth_tick(c);
+        throttles_tick(c);
         slot_tick(c);
         shutdown_copy_tick(c);
         recovery_tick(c);

@@ -69,6 +69,7 @@ controller_lib = static_library('controller', files(
         'topics/rebalance.c',
         'topics/replica_growth.c',
         'topics/roster.c',
+        'topics/throttles.c',
         'topics/tool_znode.c',
         'topics/topics.c',
         'topics/topics_check.c',

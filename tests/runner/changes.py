@@ -136,6 +136,7 @@ COVERAGE = {
         unit("cli/balance_core cli/cases cli/decommission_core cli/json_file cli/placement cli/state* cli/t*")
         + unit("fuzz/cli_file") + cluster("decommission dynamic_defaults rebalance replication tools topic_failover"),
     "sidecar/cli/kafka/elect_* sidecar/cli/reassign/reassign_kafka.c": jobs("kafka-all", "large_requests"),
+    "broker/controller/topics/throttles.* broker/base/throttled_list.*": cluster("configs throttle_end"),
     "sidecar/cli/reassign/*balance*": jobs("kafka-all", "rebalance"),
     "sidecar/cli/kafka/successors.*": jobs("kafka", "log_ends") + jobs("kafka-all", "zookeeper_commands"),
     "sidecar/driver/kafka/lag* sidecar/driver/kafka/followers* sidecar/driver/kafka/orders*":

@@ -26,6 +26,8 @@ bool topic_settings_take(const struct controller *c, struct ctx_topic *t, const 
                              "cannot read a topic's configuration, so stops of its brokers wait; repair its "
                              "znode in /config/topics, or its ACL",
                              SL_STR("topic", t->name), SL_ERR(own->error));
+        t->throttle = MAX(throttled_list_scope(znode_config_get(&own->config, THROTTLED_LEADERS_KEY)),
+                          throttled_list_scope(znode_config_get(&own->config, THROTTLED_FOLLOWERS_KEY)));
         t->min_isr = s.min_isr;
         t->own_min_isr = s.sets_min_isr;
         t->unclean = s.unclean;

@@ -10,6 +10,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/uuid.h"
+#include "base/throttled_list.h"
 #include "controller/model/conditions.h"
 #include "controller/model/election_core.h"
 #include "controller/model/index_queue.h"
@@ -115,6 +116,8 @@ struct ctx_topic {
         bool own_min_isr;      /* set for the topic; otherwise each leader applies its own default */
         bool unclean;          /* a replica that is out of sync may lead when there is no other */
         bool settings_unknown; /* min_isr is only its last value, or the default */
+        bool moved;            /* since the cluster last had no reassignment; see topics/throttles.h */
+        enum throttled_scope throttle; /* of its lists of throttled replicas */
         bool deleting;
         bool doomed;         /* its deletion was asked for before this term: nobody is told anything else */
         uint8_t delete_step; /* deletion's own, as are the next three */

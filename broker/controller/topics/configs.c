@@ -348,6 +348,8 @@ static void begin(struct controller *c, struct config_request *q, struct map *se
                 code = check_twice(it, seen, error);
                 if (code == KAFKA_NONE)
                         code = begin_resource(c, it, error);
+                if (code == KAFKA_NONE && !q->req->validate_only)
+                        throttles_on_change(c, it->in);
                 if (code == KAFKA_NONE)
                         read_config(c, it);
                 else

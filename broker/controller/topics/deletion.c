@@ -65,6 +65,7 @@ void deletion_begin(struct controller *c, struct ctx_topic *t)
                 return;
         topic_set_deleting(c, t);
         roster_tick(c); /* while it can still tell why an offline broker has no replicas */
+        throttles_on_move(c, t);
         t->delete_step = STEP_STOPPING;
         list_remove(&t->node);
         list_push_back(&c->ctx.deleting, &t->node);

@@ -105,6 +105,7 @@ int16_t reassign_want(struct controller *c, struct ctx_partition *p, const int32
         free(p->want);
         if (rejects_growth(p, n, n_want))
                 p->topic->grows_until_ms = 0;
+        throttles_on_move(c, p->topic);
         p->want_refused = false;
         p->want = want;
         p->n_want = (int32_t)n_want;
@@ -491,6 +492,7 @@ void reassign_load(struct controller *c)
                 if (!p || !p->reassigning || list_linked(&p->moving))
                         continue;
                 list_push_back(&c->moving, &p->moving);
+                throttles_on_move(c, p->topic);
                 /* Whoever wrote the topic's znode may have ended before the leader was told of its new
                  * replicas, which it refuses until then; and in an epoch that it knows it takes no news. */
                 p->renew = true;

@@ -5,6 +5,7 @@
 
 #include "controller/engine/controller_internal.h"
 #include "controller/topics/roster.h"
+#include "controller/topics/throttles.h"
 
 /* A znode by which a tool asks for something: read when it appears, deleted when it has been done. */
 struct tool_znode {
@@ -28,6 +29,7 @@ struct topic_admin {
         struct tool_znode elections_znode, moves_znode;
         struct loop_timer *rebalance;
         struct roster_store roster;
+        struct throttle_store throttles;
         int64_t next_growth_ms; /* loop clock */
 };
 

@@ -37,7 +37,7 @@ static const struct cli_option options[] = {
          "running reassignments); a dry run estimates the duration",
          0, 0},
         {"preserve-throttles", CLI_FLAG, AT(preserve_throttles), NULL,
-         "with --verify or --cancel: keep the throttle after the last reassignment completes", 0, 0},
+         "with --verify or --cancel: do not remove the throttle; a Stepdown controller still does", 0, 0},
         FORCE_MOVE_OPTION(AT(where.force)),
         CLUSTER_OPTIONS(struct reassign_options, where),
 };

@@ -6,16 +6,12 @@
 #include <string.h>
 
 #include "base/compare.h"
+#include "base/throttled_list.h"
 #include "cli/kafka/config_change.h"
 #include "cli/kafka/partition_choice.h"
 
-#define LEADER_RATE       "leader.replication.throttled.rate"
-#define FOLLOWER_RATE     "follower.replication.throttled.rate"
-#define LEADER_REPLICAS   "leader.replication.throttled.replicas"
-#define FOLLOWER_REPLICAS "follower.replication.throttled.replicas"
-/* A string of Kafka's protocol has at most 32767 bytes. A list that would be longer becomes "*": more
- * replicas than need be are named, but those in sync are never held back. */
-#define MAX_LIST_BYTES 32000
+#define LEADER_RATE   "leader.replication.throttled.rate"
+#define FOLLOWER_RATE "follower.replication.throttled.rate"
 
 struct ids {
         int32_t *items;
@@ -54,7 +50,7 @@ struct plan {
 
 static const char *finish_list(struct plan *p, struct buf *list)
 {
-        const char *text = list->len > MAX_LIST_BYTES ? "*" : buf_cstr(list);
+        const char *text = list->len > THROTTLED_LIST_MAX_BYTES ? "*" : buf_cstr(list);
         char *copy = text ? arena_strndup(&p->c->arena, text, strlen(text)) : NULL;
 
         list->len = 0;
@@ -85,7 +81,8 @@ static int put_edit(struct plan *p, enum config_entity entity, const char *name,
 
 static int finish_topic(struct plan *p)
 {
-        struct config_edit_setting settings[2] = {{.key = LEADER_REPLICAS}, {.key = FOLLOWER_REPLICAS}};
+        struct config_edit_setting settings[2] = {{.key = THROTTLED_LEADERS_KEY},
+                                                  {.key = THROTTLED_FOLLOWERS_KEY}};
 
         if (!p->topic || p->leaders.len == 0)
                 return 0;
@@ -269,7 +266,7 @@ static int topics_of(struct cluster *c, const struct znode_partition_list *l, co
 
 static int find(struct cluster *c, const char **topics, size_t n, bool *ret)
 {
-        static const char *const keys[2] = {LEADER_REPLICAS, FOLLOWER_REPLICAS};
+        static const char *const keys[2] = {THROTTLED_LEADERS_KEY, THROTTLED_FOLLOWERS_KEY};
 
         return config_topics_set(c, topics, n, keys, ret);
 }
@@ -316,8 +313,8 @@ static void say_cleared(const struct plan *p, const char *const *topics, size_t 
 static int clear(struct cluster *c, const char *const *topics, size_t n, const struct metadata_response *m,
                  bool online_only)
 {
-        static const struct config_edit_setting replicas[2] = {{LEADER_REPLICAS, NULL},
-                                                               {FOLLOWER_REPLICAS, NULL}};
+        static const struct config_edit_setting replicas[2] = {{THROTTLED_LEADERS_KEY, NULL},
+                                                               {THROTTLED_FOLLOWERS_KEY, NULL}};
         struct plan p = {.c = c, .online = online_only ? m : NULL};
         int r;
 
@@ -354,18 +351,15 @@ int reassign_throttle_clear(struct cluster *c, const struct znode_partition_list
         return clear(c, topics, n, m, false);
 }
 
-/* Whether a move away from @broker may have written @list. "*" counts only for a topic so large that
- * finish_list() may have written it: elsewhere it is the operator's own setting. */
+/* Whether a move away from @broker may have written @list. */
 static bool names_source(struct wire_str list, const struct metadata_response_topic *t, int32_t broker)
 {
         char entry[32];
         int n;
 
-        if (wire_str_equal(list, "*") && t->partitions.n > 0) {
-                n = snprintf(entry, sizeof(entry), "%d:%d,", t->partitions.n, broker);
-                return (int64_t)(n + 1) * t->partitions.n * t->partitions.items[0].replica_nodes.n >
-                       MAX_LIST_BYTES;
-        }
+        if (wire_str_equal(list, "*") && t->partitions.n > 0)
+                return throttled_list_may_overflow(t->partitions.n, t->partitions.items[0].replica_nodes.n,
+                                                   broker);
         n = snprintf(entry, sizeof(entry), ":%d,", broker);
         return list.len >= n && (memmem(list.data, (size_t)list.len, entry, (size_t)n) ||
                                  memcmp(list.data + list.len - (n - 1), entry, (size_t)n - 1) == 0);
@@ -406,7 +400,7 @@ int reassign_throttle_clear_from(struct cluster *c, const int32_t *sources, int3
                 if (!topics[i])
                         return -ENOMEM;
         }
-        r = config_topics_get(c, topics, total, LEADER_REPLICAS, lists);
+        r = config_topics_get(c, topics, total, THROTTLED_LEADERS_KEY, lists);
         if (r < 0)
                 return r;
         for (size_t i = 0; i < total; i++)
