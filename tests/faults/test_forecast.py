@@ -7,7 +7,6 @@ import test_broken_links
 from browser import PageChecks
 from harness import DrainCase
 from rigs import maintenance as m
-from tcp_proxy import Proxy
 
 TIER = "release"
 
@@ -27,11 +26,9 @@ class Forecast(m.ForecastChecks, PageChecks, DrainCase):
         self.enterContext(network.slowing(leaders, bytes_per_second // len(leaders), [behind]))
 
     def check_other_views(self, _waiter, behind):
-        proxy = Proxy(lambda: f"{behind.host}:{behind.admin_port}")  # the browser reaches only loopback
-        self.addCleanup(proxy.close)
-        self.start_browser(self.dir, 900)
+        self.start_browser(self.dir, 900, [b.host for b in self.cluster.brokers])
         with self.browser:
-            self.browser.get(f"http://{proxy.address}/")
+            self.browser.get(f"http://{behind.host}:{behind.admin_port}/")
             self.wait_text("#slot", "Broker 3", "MB behind, about")
             self.screenshot()
 

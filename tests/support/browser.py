@@ -1,4 +1,4 @@
-"""Headless Chromium that can reach only this host."""
+"""Headless Chromium that can reach only this host, and the network namespaces of its test."""
 
 import os
 
@@ -15,10 +15,11 @@ class PageChecks:
     """For a TestCase. STEPDOWN_SCREENSHOT=FILE saves the manual's picture."""
 
     @classmethod
-    def start_browser(cls, directory, height):
+    def start_browser(cls, directory, height, own_hosts=()):
+        allowed = "".join(f", EXCLUDE {host}" for host in ("127.0.0.1", "localhost", *own_hosts))
         options = webdriver.ChromeOptions()
         for flag in ("headless=new", "no-sandbox", "disable-gpu", "disable-background-networking", "no-proxy-server",
-                     "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost", "hide-scrollbars",
+                     f"host-resolver-rules=MAP * ~NOTFOUND{allowed}", "hide-scrollbars",
                      f"window-size=1100,{height}", f"user-data-dir={directory}/browser"):
             options.add_argument("--" + flag)
         cls.browser = webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
