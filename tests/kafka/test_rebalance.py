@@ -11,6 +11,8 @@ from stock_kafka import StockKafka, StockKafkaCase, metadata
 
 TIER = "monthly"
 PARTITIONS = 1000
+# librdkafka sends one request per partition, and each waits for its replicas. Four JVMs on two cores serve few.
+WRITTEN = ",".join(map(str, range(0, PARTITIONS, 41)))
 
 
 class FourBrokers(StockKafka):
@@ -49,10 +51,13 @@ class Rebalance(StockKafkaCase):
         c.wait_for("a broker shows even counts", lambda: counts() == wanted, 20, 0.5)
 
     def test_one_command_evens_out_a_thousand_partitions(self):
-        with KafkaLoad(self.cluster, "orders", rate=500) as load:
+        with KafkaLoad(self.cluster, "orders", rate=500, only=WRITTEN, linger=200) as load:
+            load.wait_acked(5000, timeout=120)
+            print(f"before the rebalance: {load.stats()}")
             self.assertEqual(self.run_json("rebalance")["copies"]["replicas"], PARTITIONS * 3 // 4)
             self.run_json("rebalance", "--execute", "--throttle", 5_000_000)
             self.assert_even(3)
+            print(f"after it: {load.stats()}")
             for entity in (("--topic", "orders"), *(("--broker", node.id) for node in self.cluster.brokers)):
                 c.wait_for("no throttle remains", lambda e=entity: "throttled" not in self.succeed(
                     self.cluster.ask("configs", "describe", *e)), 20, 0.5)

@@ -324,6 +324,7 @@ int config_get_number(struct cluster *c, enum config_entity entity, const char *
 {
         struct wire_str wanted = wire_str(key);
         const struct describe_configs_response *res;
+        const struct describe_configs_response_config *found;
         char text[24];
         void *response;
         int r = describe(c, entity, &name, 1, &wanted, 1, &response);
@@ -334,7 +335,7 @@ int config_get_number(struct cluster *c, enum config_entity entity, const char *
         *ret = (struct config_number){.value = -1};
         if (res->results.n <= 0 || res->results.items[0].configs.n <= 0)
                 return 0;
-        auto found = &res->results.items[0].configs.items[0];
+        found = &res->results.items[0].configs.items[0];
         (void)snprintf(text, sizeof(text), "%.*s", (int)MAX(found->value.len, 0), found->value.data ?: "");
         if (properties_int64(text, 0, INT64_MAX, &ret->value) < 0)
                 ret->value = -1;
