@@ -14,7 +14,7 @@ import sys
 import time
 from typing import NamedTuple
 
-from tools import FAILED, INCOMPLETE, METADATA, NAMES, OK, TOPICS, UNAVAILABLE, USAGE, ClusterCase, Proxy, main
+from tools import EMPTY_LOGS, FAILED, INCOMPLETE, METADATA, NAMES, OK, TOPICS, UNAVAILABLE, USAGE, ClusterCase, Proxy, main
 from zk_client import NO_READ, READ_ONLY
 
 DEAD = "127.0.0.1:1"
@@ -195,7 +195,7 @@ class Cases(ClusterCase):
             if self.zk.client.get(root + path) is None:
                 self.zk.client.make(root + path)
             self.zk.client.set_acl(root + path, acl)
-        self.broker.script(ControlledShutdown=case.answer or {"error_code": 0})
+        self.broker.script(ControlledShutdown=case.answer or {"error_code": 0}, DescribeLogDirs=EMPTY_LOGS)
         return root
 
     def check(self, tool, case, *options):

@@ -106,8 +106,7 @@ class FakeBroker:
         """Each answer: one body, or a list of them."""
         answers.setdefault("ListPartitionReassignments", {})
         if "AlterPartitionReassignments" in answers:
-            empty = [{"name": t, "partitions": [{"partition_index": i} for i in (0, 1)]} for t in TOPICS]
-            answers.setdefault("DescribeLogDirs", {"results": [{"total_bytes": 9, "usable_bytes": 9, "topics": empty}]})
+            answers.setdefault("DescribeLogDirs", EMPTY_LOGS)
         listed = {k: v if isinstance(v, list) else [v] for k, v in answers.items()}
         self.process.stdin.write(json.dumps({"versions": versions or {}, "answers": listed}) + "\n")
         self.process.stdin.flush()
@@ -201,6 +200,8 @@ class ZooKeeper:
 
 
 TOPICS = {"a": [(1, [1, 2], [1, 2]), (2, [2, 3], [2])], "b": [(-1, [3, 1], [])], "c": [(9, [9, 1], [9, 1])]}
+EMPTY_LOGS = {"results": [{"total_bytes": 9, "usable_bytes": 9, "topics": [
+    {"name": t, "partitions": [{"partition_index": i} for i in (0, 1)]} for t in TOPICS]}]}
 METADATA = metadata(
     topic("b", partition(0, -1, [3, 1], [])),
     topic("a", partition(1, 2, [2, 3], [2]), partition(0, 1, [1, 2], [1, 2])),
