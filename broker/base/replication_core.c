@@ -24,7 +24,7 @@ int32_t replication_default_factor(int32_t configured, int32_t n_brokers)
 
 int64_t replication_growth_end_ms(int32_t configured, int32_t n_brokers, bool misses_broker, int64_t now_ms)
 {
-        constexpr int64_t start_up_ms = 3600000;
+        const int64_t start_up_ms = 3600000;
 
         if (configured != REPLICATION_UNSET || n_brokers >= REPLICATION_SAFE_FACTOR)
                 return 0;

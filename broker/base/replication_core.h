@@ -4,6 +4,7 @@
  * controller and a stop's verdict cannot disagree about it. */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* In place of min.insync.replicas or default.replication.factor: no file or znode sets it. */
