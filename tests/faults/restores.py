@@ -170,7 +170,8 @@ class RestoreFaults(Faults):
 
     def await_backups(self, condition):
         def holds(broker):
-            return condition(json.loads((broker.dir / "data/.stepdown_metadata").read_text()[9:])["znodes"])
+            backup = broker.dir / "data/.stepdown_metadata"  # a new broker has none for a moment
+            return backup.exists() and condition(json.loads(backup.read_text()[9:])["znodes"])
 
         with self.zk() as zk:  # as Kafka's tools do, after a change of their own
             zk.create("/config/changes/wake")
