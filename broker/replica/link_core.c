@@ -23,7 +23,7 @@ struct link *links_get(struct links *all, int32_t follower_id)
                 if (found == key)
                         return k;
         }
-        return nullptr;
+        return NULL;
 }
 
 struct link_response link_on_send(const struct link *k, int64_t bytes, int64_t now_us)

@@ -59,7 +59,7 @@ static bool produce(int32_t i)
                0;
 }
 
-[[noreturn]] static void write_steadily(int32_t n, int32_t rate)
+static _Noreturn void write_steadily(int32_t n, int32_t rate)
 {
         int64_t began_us = clock_mono_us(), written = 0;
 
