@@ -9,6 +9,7 @@ from collections import Counter
 import cluster as c
 from harness import Load
 from rigs.moves import MoveCase
+from secure_cluster import reconfigure
 from tiers import tier
 
 FAILED, USAGE, INCOMPLETE = 1, 64, 75
@@ -72,6 +73,8 @@ class Interrupted(RebalanceCase):
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         c.wait_for("progress is printed", lambda: "-] partitions remaining: 3 (3 moving), " in output.read_text())
+        with Load(self.cluster, "bulk", 4, rate=500):
+            c.wait_for("the stall is explained", lambda: "no progress on broker 4" in output.read_text(), 120, 0.5)
         process.kill()
         process.wait()
         self.assertEqual(self.rebalance("--execute", "--throttle", FAST)["started"], 0)
@@ -124,6 +127,11 @@ class FullDisk(RebalanceCase):
             result = self.run_json(*command, "--throttle", FAST, status=FAILED)
             self.assertIn("would fill the disk of broker 4", result["message"])
         self.assertEqual((self.replicas()[4], self.throttled()), (0, set()))
+
+        small.stop()
+        reconfigure(small, {"log.dirs": f"{data},{small.dir / 'large'}"})
+        small.start()
+        self.assertIn("would fill the disk of broker 4", self.run_json("decommission", 3, status=FAILED)["message"])
 
 
 @tier("release")

@@ -210,6 +210,9 @@ static int visit_partition(struct planner *p, char *topic, const struct metadata
                                         .isr = now->isr_nodes.items,
                                         .n_isr = (size_t)MAX(now->isr_nodes.n, 0),
                                         .position = position};
+        for (size_t i = 0; m && i < a->n_replicas; i++)
+                if (!ids_contain(b->isr, (int64_t)b->n_isr, a->replicas[i]))
+                        p->plan.awaited = a->replicas[i];
         b->is_fixed = a->n_replicas == 0 ||
                       !(decommission_is_rebalance(p->in) ? admit_to_rebalance(p, a, m, now->leader_id)
                                                          : admit_to_decommission(p, a, m, now->leader_id));
@@ -330,7 +333,7 @@ static int set_up(struct planner *p)
 int decommission_plan(struct arena *arena, const struct decommission_input *in, struct decommission_plan *ret)
 {
         const struct metadata_response *m = in->metadata;
-        struct planner p = {.arena = arena, .in = in, .absent = -1};
+        struct planner p = {.arena = arena, .in = in, .absent = -1, .plan.awaited = -1};
         int r = set_up(&p);
 
         assert(decommission_is_rebalance(in) || !in->topic);

@@ -34,6 +34,7 @@ struct decommission_plan {
         size_t misled; /* partitions in its scope whose preferred replica is in sync, but does not lead */
         struct broker_share *shares; /* the online brokers that stay, by ID */
         size_t n_shares;
+        int32_t awaited; /* a broker that a running move needs in the ISR; -1: none */
         bool too_few_brokers;
         char problem[900]; /* why a partition is blocked or stalled, and the fix; "": none is */
 };

@@ -9,6 +9,7 @@
 #include "cli/common/terminal.h"
 
 #define BAR_CELLS 20
+#define STALL_MS  20000
 #define REPEAT_MS 30000 /* a log gets an unchanged line again at this interval */
 
 static void print_replicas(const char *label, const struct znode_partition *p)
@@ -57,12 +58,32 @@ static double fraction_done(struct move_progress *s, size_t remaining)
                                  : (double)remaining / (double)s->peak_partitions);
 }
 
+/* Kafka's protocol does not tell why a replica stays out of the ISR, so the text has the usual causes. */
+static void explain_stall(struct move_progress *s, const struct decommission_plan *p, double fraction,
+                          char *out, size_t size)
+{
+        if (s->best_ms == 0 || fraction > s->best_fraction || p->awaited < 0) {
+                s->best_fraction = fraction;
+                s->best_ms = clock_mono_ms();
+        }
+        if (clock_mono_ms() - s->best_ms >= STALL_MS)
+                (void)snprintf(
+                        out, size,
+                        "no progress on broker %d: if stepdown cluster shows it as drained or unhealthy, "
+                        "undo the drain or repair it; otherwise raise --throttle above the write rate",
+                        p->awaited);
+}
+
 void move_progress_show(struct move_progress *s, const struct decommission_plan *p, size_t n_moving)
 {
         char line[sizeof(s->line)], bar[BAR_CELLS + 1] = "", bytes[32], to_copy[48] = "", waiting[80] = "";
+        double fraction = fraction_done(s, p->remaining);
+        char stall[200] = "";
+        const char *problem = p->problem[0] ? p->problem : stall;
 
+        explain_stall(s, p, fraction, stall, sizeof(stall));
         memset(bar, '-', BAR_CELLS);
-        memset(bar, '#', (size_t)(fraction_done(s, p->remaining) * BAR_CELLS));
+        memset(bar, '#', (size_t)(fraction * BAR_CELLS));
         format_bytes(s->bytes, bytes);
         if (s->bytes > 0 && p->remaining > 0)
                 (void)snprintf(to_copy, sizeof(to_copy), ", %s to copy", bytes);
@@ -70,15 +91,15 @@ void move_progress_show(struct move_progress *s, const struct decommission_plan 
                 (void)snprintf(waiting, sizeof(waiting), "; waiting for %zu other reassignment(s)",
                                p->unrelated);
         (void)snprintf(line, sizeof(line), "[%s] partitions remaining: %zu (%zu moving)%s%s%s%s", bar,
-                       p->remaining, n_moving - p->unrelated, to_copy, waiting, p->problem[0] ? "; " : "",
-                       p->problem);
+                       p->remaining, n_moving - p->unrelated, to_copy, waiting, problem[0] ? "; " : "",
+                       problem);
         if (strcmp(line, s->line) == 0 && clock_mono_ms() - s->line_ms < REPEAT_MS)
                 return;
         memcpy(s->line, line, sizeof(line));
         s->line_ms = clock_mono_ms();
         (void)fflush(stdout);
         /* The cause of a wait must not be truncated, so it gets a line of its own. */
-        if (terminal_is_live(s->fd) && !p->problem[0] && p->unrelated == 0) {
+        if (terminal_is_live(s->fd) && !problem[0] && p->unrelated == 0) {
                 (void)dprintf(s->fd, "\r\033[K%.*s", terminal_fit(line, terminal_size(s->fd).ws_col), line);
                 s->is_open = true;
                 return;

@@ -17,6 +17,8 @@ struct move_progress {
         int fd;
         int64_t bytes, peak_bytes; /* still to copy; the caller sets `bytes`, and 0 is unknown */
         size_t peak_partitions;
+        double best_fraction; /* and since when */
+        int64_t best_ms;
         char line[1200];
         int64_t line_ms;
         bool is_open; /* the terminal's line lacks its newline */

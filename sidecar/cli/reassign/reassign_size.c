@@ -149,14 +149,60 @@ static void take_topic(struct sizing *s, struct reassign_load *load,
         }
 }
 
+static bool is_same_volume(const struct describe_log_dirs_response *res, int32_t a, int32_t b)
+{
+        return res->results.items[a].total_bytes == res->results.items[b].total_bytes &&
+               res->results.items[a].usable_bytes == res->results.items[b].usable_bytes;
+}
+
 /* Several directories may be on one volume, which then is counted once. */
 static bool is_new_volume(const struct describe_log_dirs_response *res, int32_t at)
 {
         for (int32_t i = 0; i < at; i++)
-                if (res->results.items[i].total_bytes == res->results.items[at].total_bytes &&
-                    res->results.items[i].usable_bytes == res->results.items[at].usable_bytes)
+                if (is_same_volume(res, i, at))
                         return false;
         return res->results.items[at].usable_bytes >= 0;
+}
+
+/* A broker gives each new replica to the directory with the fewest, whatever its free space. So it has room
+ * only until the first volume is full. @res lists all its replicas. */
+static int limit_to_first_full_volume(struct sizing *s, struct reassign_load *load,
+                                      const struct describe_log_dirs_response *res)
+{
+        struct {
+                int64_t has, gets;
+        } *dirs = arena_alloc(&s->c->arena, (size_t)res->results.n + 1, sizeof(*dirs));
+        int64_t n_new = 0;
+
+        if (!dirs)
+                return -ENOMEM;
+        for (int32_t i = 0; i < res->results.n; i++) {
+                dirs[i].has = res->results.items[i].usable_bytes < 0 ? INT32_MAX : 0; /* it has failed */
+                for (int32_t k = 0; k < res->results.items[i].topics.n; k++)
+                        dirs[i].has += res->results.items[i].topics.items[k].partitions.n;
+        }
+        for (size_t at = 0; at < s->wanted->n; at++) {
+                int32_t fewest = 0;
+
+                if (!is_there(&s->wanted->items[at], load->broker) ||
+                    is_there(&s->before->items[at], load->broker))
+                        continue;
+                for (int32_t i = 1; i < res->results.n; i++)
+                        if (dirs[i].has + dirs[i].gets < dirs[fewest].has + dirs[fewest].gets)
+                                fewest = i;
+                dirs[fewest].gets++;
+                n_new++;
+        }
+        for (int32_t i = 0; i < res->results.n; i++) {
+                int64_t gets = 0;
+
+                for (int32_t k = 0; k < res->results.n; k++)
+                        gets += is_same_volume(res, i, k) ? dirs[k].gets : 0;
+                if (gets > 0 && res->results.items[i].usable_bytes >= 0)
+                        load->free_bytes =
+                                MIN(load->free_bytes, res->results.items[i].usable_bytes / gets * n_new);
+        }
+        return 0;
 }
 
 static void take_answer(struct sizing *s, struct reassign_load *load,
@@ -172,6 +218,23 @@ static void take_answer(struct sizing *s, struct reassign_load *load,
         }
 }
 
+static int ask_one(struct sizing *s, const struct metadata_response_broker *b, struct reassign_load *load,
+                   const struct describe_log_dirs_request *req)
+{
+        const struct wire_api *api = wire_api_find(KEY_DESCRIBE_LOG_DIRS);
+        const struct describe_log_dirs_request everything = {.topics.n = -1};
+        void *response;
+        int r = kafka_admin_ask_broker(&s->c->kafka, b, api, MAX_VERSION, req, &response);
+
+        if (r != 0)
+                return r;
+        take_answer(s, load, response);
+        if (((const struct describe_log_dirs_response *)response)->results.n < 2)
+                return 0;
+        r = kafka_admin_ask_broker(&s->c->kafka, b, api, MAX_VERSION, &everything, &response);
+        return r ?: limit_to_first_full_volume(s, load, response);
+}
+
 static int ask_all(struct sizing *s)
 {
         struct kafka_admin *k = &s->c->kafka;
@@ -183,15 +246,9 @@ static int ask_all(struct sizing *s)
         for (int32_t i = 0; r == 0 && i < s->m->brokers.n; i++) {
                 const struct metadata_response_broker *b = &s->m->brokers.items[i];
                 struct reassign_load *load = load_of(s, b->node_id);
-                void *response;
 
-                if (!load)
-                        continue;
-                r = kafka_admin_ask_broker(k, b, wire_api_find(KEY_DESCRIBE_LOG_DIRS), MAX_VERSION, &req,
-                                           &response);
-                if (r == 0)
-                        take_answer(s, load, response);
-                else if (r != -ENOMEM)
+                r = load ? ask_one(s, b, load, &req) : 0;
+                if (r != 0 && r != -ENOMEM)
                         (void)snprintf(s->out->why, sizeof(s->out->why), "%.390s", k->error);
                 r = r == -ENOMEM ? r : 0;
         }
