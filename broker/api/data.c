@@ -253,7 +253,9 @@ static void produce_guarded(struct api_request *r, const struct txn_guard *guard
                 call.on_appended = is_paced_by_followers(r) ? drop_paced_input : drop_input;
         if (is_paced_by_followers(r)) {
                 call.suspend = suspend_produce;
-                call.is_held_back = net_request_meets_congestion(r->net);
+                call.pressure = net_request_meets_congestion(r->net)   ? PRESSURE_QUEUE
+                                : net_request_waits_constantly(r->net) ? PRESSURE_WAITS
+                                                                       : PRESSURE_NONE;
         }
         replica_manager_produce(r->api->env.replicas, r->body, &call);
 }

@@ -162,9 +162,10 @@ bool net_request_suspend(struct net_request *r) must_check;
  * Beyond a limit of at most max_pending_bytes, a connection with much of that work is not read (pending.c).
  */
 void net_request_set_pending(struct net_request *r, size_t bytes);
-/* [the thread that handles @r] Whether the pending work sets the speed of its connection: its frame would
- * reach that limit, or the connection waits nearly all the time. */
+/* [the thread that handles @r] Whether its frame would reach that limit. */
 bool net_request_meets_congestion(const struct net_request *r);
+/* [likewise] Whether its connection waits for pending work nearly all the time. */
+bool net_request_waits_constantly(const struct net_request *r);
 /* Inside on_request(), instead of answering: call @fn with net_ops.userdata on the server's bulk thread,
  * which serves one request at a time. No later request of the connection is handed on until @fn returns. If
  * that is impossible, or the connection has closed, @r is aborted instead. */

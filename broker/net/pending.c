@@ -36,13 +36,14 @@ void net_request_set_pending(struct net_request *r, size_t bytes)
 
 bool net_request_meets_congestion(const struct net_request *r)
 {
-        int64_t now_ms = clock_mono_ms();
-
-        /* A producer with few requests in flight can fill a link without reaching any limit. */
-        if (r->frame.len >= FULL_REQUEST_BYTES && pending_sets_pace(&r->conn->pending_history, now_ms))
-                return true;
         /* A connection that was paused is read again as soon as the sum is just below the limit. */
-        return reaches_limit(r->conn->server, r->frame.len, now_ms);
+        return reaches_limit(r->conn->server, r->frame.len, clock_mono_ms());
+}
+
+bool net_request_waits_constantly(const struct net_request *r)
+{
+        return r->frame.len >= FULL_REQUEST_BYTES &&
+               pending_sets_pace(&r->conn->pending_history, clock_mono_ms());
 }
 
 bool conn_has_too_much_pending(const struct net_conn *c)

@@ -14,8 +14,7 @@
 #define JOIN_WINDOW_MS 1000
 /* A slow follower is at the high watermark when it leaves. The producers need a moment to outrun it. */
 #define SLOW_PAUSE_MS 5000
-/* Bytes per second. A follower that has no other to be compared with is slow only if the default window takes
- * it longer than a stop would wait. */
+/* Bytes per second. With less, the default window takes longer to copy than a stop would wait. */
 #define LEAST_SPEED 650000
 
 static const struct {
@@ -430,9 +429,17 @@ bool leader_is_outpaced(const struct leader *l, const struct leader_replica *r)
 {
         if (!r->link || !r->link->is_full)
                 return false;
+        /* Without another follower, only its own past can show that it is slow and the producers are not a
+         * flood. */
         if (leader_isr_size(l) - r->in_isr == 1)
-                return r->link->speed < LEAST_SPEED;
+                return r->link->has_fallen || r->link->speed < LEAST_SPEED;
         return count_faster(l, r) > 0;
+}
+
+/* Producers that merely wait for their responses may have all the throughput that they want. */
+static bool holds_back(const struct link *k, enum pressure pressure)
+{
+        return pressure == PRESSURE_QUEUE || (pressure == PRESSURE_WAITS && k->has_fallen);
 }
 
 /* The write window lets any follower keep pace, by holding the producers to its speed. Failing writes are an
@@ -441,7 +448,8 @@ static void judge_speed(struct leader *l, struct leader_replica *r, const struct
                         struct leader_effects *ret)
 {
         /* Once it has left the ISR it holds nobody back, but the operator still needs to know why it left. */
-        bool matters = r->in_isr ? f->producers_wait && r->leo < l->leo : r->link && r->link->slow_ms > 0;
+        bool matters = r->link && (r->in_isr ? r->leo < l->leo && holds_back(r->link, f->pressure)
+                                             : r->link->slow_ms > 0);
 
         if (!matters || !leader_is_outpaced(l, r))
                 return;

@@ -16,6 +16,7 @@
 #include "base/util.h"
 #include "replica/lap_core.h"
 #include "replica/link_core.h"
+#include "replica/pressure_core.h"
 #include "replica/sighting_core.h"
 
 enum isr_state { ISR_STEADY, ISR_PROPOSED, ISR_AWAITS_CONTROLLER, N_ISR_STATES };
@@ -95,9 +96,9 @@ void leader_on_sync(struct leader *l, int64_t offset, int64_t now_ms, struct lea
 struct leader_fetch {
         int32_t follower_id;
         int64_t offset, log_start, broker_epoch, now_ms;
-        bool repeated;       /* not said now, but by an earlier request of its session (KIP-227) */
-        bool draining;       /* the controller has announced a drain of the follower's broker */
-        bool producers_wait; /* replication sets the speed of those with acks=all */
+        bool repeated; /* not said now, but by an earlier request of its session (KIP-227) */
+        bool draining; /* the controller has announced a drain of the follower's broker */
+        enum pressure pressure;
 };
 /* A follower asks for @offset, whose history agrees with ours (never call it for a diverging fetch:
  * KAFKA-13141). -ENOENT: not a replica of this partition. -ESTALE: sent in an earlier registration of the
@@ -139,7 +140,8 @@ int64_t leader_low_watermark(const struct leader *l, int64_t own);
 /* The offset that all replicas outside the ISR have reached; INT64_MAX if there are none. One that has not
  * fetched in this leader epoch, or neither for @absence_ms nor for the lag limit, does not count. */
 int64_t leader_shared_offset(const struct leader *l, int64_t absence_ms, int64_t now_ms);
-/* Whether @r copies all it can, which is less than half of what a follower in the ISR can. */
+/* Whether @r copies all it can, which is less than half of what a follower in the ISR can, or
+ * without such a follower, much less than it used to. */
 bool leader_is_outpaced(const struct leader *l, const struct leader_replica *r);
 /* Whether the damaged replica on @follower_id may empty its log. */
 bool leader_can_spare(const struct leader *l, int32_t follower_id);

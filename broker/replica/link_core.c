@@ -7,7 +7,9 @@
 #define LEAST_BUSY_DIVISOR 10
 /* With turns that take four round trips, the link is idle for only a fifth of the time. */
 #define ROUND_TRIPS_PER_TURN 4
-#define NEAR_US              2000 /* less is the noise of a busy host */
+#define DEMAND_FADES_US      3.6e9             /* to a third */
+#define MOVE_PAUSE_US        INT64_C(10000000) /* between two of its responses, at most */
+#define NEAR_US              2000              /* less is the noise of a busy host */
 
 struct link *links_get(struct links *all, int32_t follower_id)
 {
@@ -41,12 +43,21 @@ static int32_t turn_bytes(const struct link *k, int32_t most)
 
 static void end_period(struct link *k, struct link_limits limits, int64_t now_us)
 {
-        int64_t length_us = now_us - k->period.began_us, busy_us = k->busy_us - k->period.busy_before_us;
+        int64_t length_us = now_us - k->period.began_us;
+        /* A response that began in an earlier period brings more than fits, which stands in for the next one.
+         */
+        int64_t busy_us = MIN(k->busy_us - k->period.busy_before_us, length_us);
         int64_t slow_ms = k->slow_ms;
 
         if (busy_us > 0)
                 k->speed = MAX((int64_t)((double)k->period.bytes * 1e6 / (double)busy_us), INT64_C(1));
         k->is_full = busy_us >= length_us / 100 * FULL_PERCENT;
+        k->demand = (int64_t)((double)k->demand * MAX(1 - (double)length_us / DEMAND_FADES_US, 0.0));
+        /* A flood fills any link, and says nothing about what the applications need. */
+        if (!k->is_full)
+                k->demand =
+                        MAX(k->demand, (int64_t)((double)k->period.timed_bytes * 1e6 / (double)length_us));
+        k->has_fallen = k->speed < k->demand / 3 * 2 && now_us >= k->moves_until_us;
         k->turn_bytes = turn_bytes(k, limits.response_bytes);
         /* One noisy period must neither condemn a follower nor start the wait for a slow one again. */
         if (atomic_exchange(&k->was_outpaced, false) && k->is_full)
@@ -55,23 +66,40 @@ static void end_period(struct link *k, struct link_limits limits, int64_t now_us
                 slow_ms -= 2 * length_us / 1000;
         k->slow_ms = MIN(MAX(slow_ms, INT64_C(0)), limits.lag_max_ms);
         k->period.began_us = now_us;
-        k->period.busy_before_us = k->busy_us;
-        k->period.bytes = 0;
+        k->period.busy_before_us += busy_us;
+        k->period.previous_longest_us = k->period.longest_us;
+        k->period.bytes = k->period.timed_bytes = k->period.longest_us = 0;
+}
+
+/* A response counts only when it has arrived. If a quick connection ended the periods while a long response
+ * is on its way, the link would look idle in most of them. */
+static bool ends_period(const struct link *k, int64_t took_us, int64_t now_us)
+{
+        int64_t length_us = now_us - k->period.began_us, long_us = k->period.previous_longest_us;
+
+        if (took_us >= long_us / 2)
+                return length_us >= MAX(LINK_PERIOD_US, long_us / 10 * 9);
+        return length_us >= LINK_PERIOD_US + long_us / 4 * 5;
 }
 
 void link_on_fetch(struct link *k, const struct link_response *previous, struct link_limits limits,
                    int64_t now_us)
 {
+        int64_t took_us = previous->bytes > 0 && !previous->may_be_throttled ? now_us - previous->sent_us : 0;
+
         assert(previous->bytes >= 0 && previous->busy_before_us <= k->busy_us);
-        if (previous->bytes > 0) {
-                int64_t took_us = now_us - previous->sent_us;
+        k->period.bytes += previous->bytes;
+        if (previous->may_be_throttled)
+                k->moves_until_us = now_us + MOVE_PAUSE_US;
+        if (took_us > 0) {
                 int64_t busy_us = MAX(took_us - k->round_trip_us, took_us / LEAST_BUSY_DIVISOR);
 
                 /* The follower's other connections may have counted some of this time already. */
                 k->busy_us = MAX((int64_t)k->busy_us, previous->busy_before_us + busy_us);
-                k->period.bytes += previous->bytes;
+                k->period.timed_bytes += previous->bytes;
+                k->period.longest_us = MAX(k->period.longest_us, took_us);
         }
-        if (now_us - k->period.began_us >= LINK_PERIOD_US)
+        if (ends_period(k, took_us, now_us))
                 end_period(k, limits, now_us);
 }
 

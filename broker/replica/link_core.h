@@ -23,12 +23,17 @@ struct link {
 
         /* As of the last period. */
         _Atomic int64_t speed;   /* 0: it has not been sent any records yet */
+        _Atomic bool has_fallen; /* its speed is below two thirds of the demand, and no move explains that */
         _Atomic bool is_full;    /* it was busy nearly all the time */
         _Atomic int64_t slow_ms; /* rises while it is full and outpaced, and falls twice as fast otherwise */
         _Atomic int32_t turn_bytes; /* what a response must carry to make up for the distance */
 
+        int64_t demand;         /* the most bytes per second that it has lately copied with time to spare */
+        int64_t moves_until_us; /* a reassignment has used the link shortly before this */
         struct {
-                int64_t began_us, busy_before_us, bytes;
+                int64_t began_us, busy_before_us, bytes, timed_bytes;
+                int64_t longest_us,
+                        previous_longest_us; /* of a response, in this period and the one before */
         } period;
 };
 
@@ -43,6 +48,7 @@ struct link *links_get(struct links *all, int32_t follower_id);
 /* A response that is on its way. Zeroed, it has no records. */
 struct link_response {
         int64_t bytes, sent_us, busy_before_us;
+        bool may_be_throttled; /* the follower may delay its next fetch on purpose, so only the bytes count */
 };
 
 struct link_limits {

@@ -21,17 +21,17 @@ void fetch_session_note_request(struct fetch_session *s, const struct fetch_op *
 
 void fetch_session_note_response(struct fetch_session *s, const struct fetch_op *op)
 {
+        bool has_new_replica = false;
         int64_t bytes = 0;
 
         if (!op->link)
                 return;
         for (size_t i = 0; i < op->n_parts; i++) {
-                /* The follower's own throttle may delay its next fetch, which would pass for a slow link. */
-                if (op->parts[i]->state.is_new_replica)
-                        return;
+                has_new_replica |= op->parts[i]->state.is_new_replica && op->parts[i]->read_n > 0;
                 bytes += (int64_t)op->parts[i]->read_n;
         }
         s->response = link_on_send(op->link, bytes, clock_mono_us());
+        s->response.may_be_throttled = has_new_replica;
 }
 
 void replica_manager_set_round_trip(struct replica_manager *m, int32_t broker_id, int64_t round_trip_us)

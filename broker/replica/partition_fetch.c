@@ -245,7 +245,7 @@ void partition_fetch_begin(struct partition *p, const struct partition_fetch *f,
                                           .now_ms = now_ms,
                                           .repeated = f->repeated,
                                           .draining = f->draining,
-                                          .producers_wait = write_window_is_saturated(&p->window, now_ms)};
+                                          .pressure = write_window_pressure(&p->window, now_ms)};
 
                 p->leader.may_commit = partition_acts_alone(p, lease);
                 if (leader_on_fetch(&p->leader, &lf, &e) < 0)

@@ -18,6 +18,7 @@
 #include "replica/marker_write.h"
 #include "replica/metadata_cache.h"
 #include "replica/txn_guard.h"
+#include "replica/pressure_core.h"
 #include "wire/internal_topics.h"
 
 struct replica_manager;
@@ -231,8 +232,7 @@ struct replica_call {
          * of its producer may be handled until pause() or on_done is called. false, or NULL: it cannot wait,
          * and is appended immediately. */
         bool (*suspend)(void *userdata);
-        bool is_held_back; /* Produce: the caller is slowing its producers down, because replication is busy
-                            */
+        enum pressure pressure; /* Produce: as the caller sees it */
         /* Produce, before on_done: the request and its records are no longer needed. Not called if a
          * partition has another leader, to which the caller may forward it. May be NULL. */
         void (*on_appended)(void *userdata);

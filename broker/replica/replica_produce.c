@@ -459,7 +459,7 @@ static bool lacks_room(const struct produce_op *op, const struct produce_status 
                        const struct produce_request_partition *from)
 {
         return op->acks == -1 && op->call.suspend &&
-               !partition_has_room(s->p, from->records.len, op->call.is_held_back);
+               !partition_has_room(s->p, from->records.len, op->call.pressure);
 }
 
 static void append_next(struct produce_op *op)

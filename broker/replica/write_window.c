@@ -24,19 +24,18 @@ static bool has_room_locked(struct partition *p, int64_t bytes, bool lease, int6
                         write_window_has_room(&p->window, &p->leader, p->env->window_bytes, bytes, now_ms);
 
         if (!has_room)
-                write_window_on_saturation(&p->window, now_ms);
+                write_window_on_pressure(&p->window, PRESSURE_QUEUE, now_ms);
         return has_room;
 }
 
-bool partition_has_room(struct partition *p, int64_t bytes, bool is_held_back)
+bool partition_has_room(struct partition *p, int64_t bytes, enum pressure pressure)
 {
         bool lease = partition_lease_valid(p), has_room;
         int64_t now_ms = clock_mono_ms();
 
         pthread_mutex_lock(&p->lock);
         has_room = has_room_locked(p, bytes, lease, now_ms);
-        if (is_held_back)
-                write_window_on_saturation(&p->window, now_ms);
+        write_window_on_pressure(&p->window, pressure, now_ms);
         pthread_mutex_unlock(&p->lock);
         return has_room;
 }

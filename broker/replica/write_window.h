@@ -5,8 +5,8 @@
 #include "replica/partition.h"
 
 /* Whether a write with acks=all can go to partition_produce() now. That is also so if it would be rejected.
- * @is_held_back: replication sets the speed of its connection, although this window may have room. */
-bool partition_has_room(struct partition *p, int64_t bytes, bool is_held_back);
+ * @pressure: on its connection, although this window may have room. */
+bool partition_has_room(struct partition *p, int64_t bytes, enum pressure pressure);
 
 /* Calls @done once, on any thread and perhaps before this returns: when there is room, when @timeout_ms have
  * passed, or when the request is abandoned. It has reserved @bytes by then, which the caller must return with

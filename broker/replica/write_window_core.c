@@ -82,9 +82,16 @@ void write_window_reserve(struct write_window *w, int64_t bytes)
         assert(w->reserved_bytes >= 0);
 }
 
-void write_window_on_saturation(struct write_window *w, int64_t now_ms)
+void write_window_on_pressure(struct write_window *w, enum pressure pressure, int64_t now_ms)
 {
-        w->saturated_until_ms = now_ms + SATURATION_MS;
+        w->pressure_until_ms[pressure] = now_ms + SATURATION_MS;
+}
+
+enum pressure write_window_pressure(const struct write_window *w, int64_t now_ms)
+{
+        if (now_ms < w->pressure_until_ms[PRESSURE_QUEUE])
+                return PRESSURE_QUEUE;
+        return now_ms < w->pressure_until_ms[PRESSURE_WAITS] ? PRESSURE_WAITS : PRESSURE_NONE;
 }
 
 void write_window_on_append(struct write_window *w, const struct leader *l, int64_t limit_bytes,
@@ -117,8 +124,8 @@ void write_window_on_lap(struct write_window *w, const struct leader *l, int32_t
         int64_t took_ms = now_ms - lap->began_ms;
 
         /* Producers that are not held back already would only fill their buffers, and then time out. */
-        if (lap->copied == 0 || !r || !write_window_is_saturated(w, now_ms) || rejoining(w, l, now_ms) ||
-            !deserves_way(l, r, lap, took_ms))
+        if (lap->copied == 0 || !r || write_window_pressure(w, now_ms) == PRESSURE_NONE ||
+            rejoining(w, l, now_ms) || !deserves_way(l, r, lap, took_ms))
                 return;
         w->rejoin.follower = follower_id;
         w->rejoin.until_ms = now_ms + 3 * took_ms + SILENCE_MS;

@@ -19,8 +19,8 @@
 /* Zeroed, it is empty. */
 struct write_window {
         struct uncommitted uncommitted;
-        int64_t reserved_bytes;     /* of writes that have waited, and will be appended in a moment */
-        int64_t saturated_until_ms; /* producers have been held back shortly before this */
+        int64_t reserved_bytes; /* of writes that have waited, and will be appended in a moment */
+        int64_t pressure_until_ms[PRESSURE_QUEUE + 1]; /* each was seen shortly before this */
         struct {
                 int32_t follower;
                 int64_t until_ms;                 /* 0: no follower is being let in */
@@ -40,12 +40,9 @@ bool write_window_has_room(const struct write_window *w, const struct leader *l,
                            int64_t bytes, int64_t now_ms);
 /* Keeps room for a write that has waited, so that later ones cannot overtake it. Negative: returns it. */
 void write_window_reserve(struct write_window *w, int64_t bytes);
-/* Producers of this partition are being held back. */
-void write_window_on_saturation(struct write_window *w, int64_t now_ms);
-static inline bool write_window_is_saturated(const struct write_window *w, int64_t now_ms)
-{
-        return now_ms < w->saturated_until_ms;
-}
+void write_window_on_pressure(struct write_window *w, enum pressure pressure, int64_t now_ms);
+/* The highest of the last few seconds. */
+enum pressure write_window_pressure(const struct write_window *w, int64_t now_ms);
 /* A write has extended the log from @first_offset to the leader's present log end. */
 void write_window_on_append(struct write_window *w, const struct leader *l, int64_t limit_bytes,
                             int64_t first_offset, int64_t bytes, bool is_acks_all);

@@ -151,8 +151,7 @@ static int64_t note_fetch(const struct lane *lane, int32_t partition, struct lan
                                                    .broker_epoch = lane->follower_epoch,
                                                    .now_ms = time_ms,
                                                    .draining = b->draining[lane->follower->id],
-                                                   .producers_wait =
-                                                           write_window_is_saturated(&r->m.window, time_ms)},
+                                                   .pressure = write_window_pressure(&r->m.window, time_ms)},
                             &effects) < 0) {
                 e->error = KAFKA_UNKNOWN_LEADER_EPOCH;
                 return RETRY_MS;

@@ -238,6 +238,6 @@ void replica_saturate(struct broker *b, int32_t partition)
                 if (write_window_has_room(&r->m.window, &r->m.leader, WINDOW_BYTES, LARGE_BYTES, time_ms))
                         replica_produce(b, partition, true, true);
                 else
-                        write_window_on_saturation(&r->m.window, time_ms);
+                        write_window_on_pressure(&r->m.window, PRESSURE_QUEUE, time_ms);
         }
 }

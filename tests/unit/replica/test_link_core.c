@@ -64,6 +64,52 @@ static void overlapping_connections_are_busy_only_once(void **)
         assert_true(k.is_full);
 }
 
+static void a_quick_connection_does_not_hide_the_long_responses_of_others(void **)
+{
+        for (int n = 1; n <= 4; n++) {
+                struct link_response large[4] = {0};
+                struct link k = {0};
+
+                for (int turn = 0; turn < 12 * n; turn++) {
+                        link_on_fetch(&k, &large[turn % n], limits, now_us);
+                        large[turn % n] = link_on_send(&k, 4 * MB, now_us);
+                        copy(&k, 1000, 5, 495, 8000 / n, true);
+                }
+                assert_int_equal(k.slow_ms, LAG_MAX_MS);
+                assert_in_range(k.speed, n * MB * 4 / 10, n * MB * 7 / 10);
+        }
+}
+
+static void a_copy_that_may_be_throttled_adds_to_the_speed_but_never_fills_the_link(void **)
+{
+        struct link shared = {0}, alone = {0};
+
+        for (int round = 0; round < 10; round++) {
+                struct link_response large = link_on_send(&shared, 4 * MB, now_us);
+
+                large.may_be_throttled = true;
+                copy(&shared, MB / 10, 100, 0, 1000, false);
+                link_on_fetch(&shared, &large, limits, now_us);
+                large.busy_before_us = 0;
+                link_on_fetch(&alone, &large, limits, now_us);
+        }
+        assert_in_range(shared.speed, 4 * MB, 6 * MB);
+        assert_false(alone.is_full);
+}
+
+static void only_a_link_with_time_to_spare_shows_the_demand(void **)
+{
+        struct link k = {0};
+
+        copy(&k, MB, 100, 400, 10000, false);
+        copy(&k, MB, 1000, 0, 10000, false);
+        assert_in_range(k.demand, 2 * MB * 98 / 100, 2 * MB);
+        copy(&k, MB, 10, 0, 10000, false);
+        assert_in_range(k.demand, 2 * MB * 98 / 100, 2 * MB);
+        copy(&k, MB, 1000, 0, 4 * 3600000, false);
+        assert_true(k.demand < MB / 10);
+}
+
 static void slowness_outlasts_a_good_period_and_ends_when_the_link_recovers(void **)
 {
         struct link k = {0};
@@ -96,6 +142,9 @@ int main(void)
                 cmocka_unit_test(the_speed_excludes_idle_time_and_distance),
                 cmocka_unit_test(a_turn_covers_four_round_trips_within_the_limit),
                 cmocka_unit_test(overlapping_connections_are_busy_only_once),
+                cmocka_unit_test(a_quick_connection_does_not_hide_the_long_responses_of_others),
+                cmocka_unit_test(a_copy_that_may_be_throttled_adds_to_the_speed_but_never_fills_the_link),
+                cmocka_unit_test(only_a_link_with_time_to_spare_shows_the_demand),
                 cmocka_unit_test(slowness_outlasts_a_good_period_and_ends_when_the_link_recovers),
                 cmocka_unit_test(each_follower_has_its_own_entry_until_the_table_is_full),
         };

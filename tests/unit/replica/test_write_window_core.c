@@ -79,7 +79,7 @@ static void fetch(int32_t follower, int64_t offset)
         const struct leader_fetch f = {.follower_id = follower,
                                        .offset = MIN(offset, l.leo),
                                        .now_ms = now_ms,
-                                       .producers_wait = write_window_is_saturated(&w, now_ms)};
+                                       .pressure = write_window_pressure(&w, now_ms)};
         struct leader_effects e;
 
         r->link->fetched_ms = now_ms;
@@ -114,7 +114,7 @@ static void saturate(void)
 {
         while (has_room())
                 append(10, BATCH);
-        write_window_on_saturation(&w, now_ms);
+        write_window_on_pressure(&w, PRESSURE_QUEUE, now_ms);
 }
 
 /* Producers fill the window, broker 2 copies a batch per fetch, and broker 3 @records. Returns the records
@@ -259,30 +259,56 @@ static void followers_stay_if_they_are_similarly_slow_or_needed(void **state)
         assert_true(!proposes() && is_reported(3));
 }
 
-static void a_sole_follower_leaves_only_if_it_is_very_slow(void **state)
+static void a_sole_follower_leaves_only_if_it_is_very_slow_or_has_slowed_down(void **state)
 {
+        static const struct {
+                int64_t slowness, demand;
+                bool leaves;
+        } cases[] = {{3, 0, false}, {5, 0, true}, {3, 1000000, false}, {3, 1500000, true}};
+
         (void)state;
-        for (int64_t period_ms = 3 * FETCH_MS; period_ms <= 5 * FETCH_MS; period_ms += 2 * FETCH_MS) {
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
                 assert_int_equal(lead(2, 0), 0);
+                links_get(&links, 2)->demand = cases[i].demand;
                 for (; now_ms < 2 * LAG_MAX_MS && !proposes(); now_ms += FETCH_MS) {
                         saturate();
-                        copy_every(2, period_ms);
+                        copy_every(2, cases[i].slowness * FETCH_MS);
                 }
-                assert_int_equal(proposes(), period_ms == 5 * FETCH_MS);
+                assert_int_equal(proposes(), cases[i].leaves);
         }
 }
 
-static void a_slow_follower_stays_while_no_producer_waits_for_it(void **state)
+static void without_a_queue_a_slow_follower_leaves_only_if_the_writes_have_fallen(void **state)
 {
+        static const struct {
+                enum pressure pressure;
+                int64_t demand;
+                bool shares_with_move, leaves;
+        } cases[] = {{PRESSURE_NONE, 1000000, false, false},
+                     {PRESSURE_WAITS, 100000, false, false},
+                     {PRESSURE_WAITS, 1000000, true, false},
+                     {PRESSURE_WAITS, 1000000, false, true}};
+
         (void)state;
-        assert_int_equal(lead(3, 0), 0);
-        append(10, BATCH);
-        for (; now_ms < 4 * LAG_MAX_MS; now_ms += FETCH_MS) {
-                if (l.leo - l.hw < 20)
-                        append(10, BATCH);
-                copy_every(2, FETCH_MS);
-                copy_every(3, 1000);
-                assert_false(proposes() || is_reported(3));
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                struct link *k;
+
+                assert_int_equal(lead(3, 0), 0);
+                k = links_get(&links, 3);
+                k->demand = cases[i].demand;
+                for (; now_ms < 4 * LAG_MAX_MS && !proposes(); now_ms += FETCH_MS) {
+                        write_window_on_pressure(&w, cases[i].pressure, now_ms);
+                        if (l.leo - l.hw < 20)
+                                append(10, BATCH);
+                        if (cases[i].shares_with_move)
+                                link_on_fetch(k,
+                                              &(struct link_response){.bytes = 1, .may_be_throttled = true},
+                                              (struct link_limits){.lag_max_ms = LAG_MAX_MS}, now_ms * 1000);
+                        copy_every(2, FETCH_MS);
+                        copy_every(3, 1000);
+                }
+                assert_int_equal(proposes(), cases[i].leaves);
+                assert_int_equal(is_reported(3), cases[i].leaves);
         }
 }
 
@@ -357,7 +383,7 @@ static void a_producer_with_five_small_requests_in_flight_makes_way_too(void **s
         (void)state;
         assert_int_equal(lead(2, 500), 0);
         for (; now_ms < 20000 && !proposes(); now_ms += FETCH_MS) {
-                write_window_on_saturation(&w, now_ms);
+                write_window_on_pressure(&w, PRESSURE_WAITS, now_ms);
                 for (int i = 0; i < 5 && write_window_has_room(&w, &l, LIMIT, 8, now_ms); i++)
                         append(2, 8);
                 fetch(2, l.leo);
@@ -490,8 +516,8 @@ int main(void)
                 cmocka_unit_test(a_follower_with_a_constant_backlog_stays_in_sync),
                 cmocka_unit_test(a_slow_follower_is_reported_and_then_leaves_the_isr),
                 cmocka_unit_test(a_follower_that_has_left_as_slow_neither_rejoins_nor_holds_the_producers),
-                cmocka_unit_test(a_sole_follower_leaves_only_if_it_is_very_slow),
-                cmocka_unit_test(a_slow_follower_stays_while_no_producer_waits_for_it),
+                cmocka_unit_test(a_sole_follower_leaves_only_if_it_is_very_slow_or_has_slowed_down),
+                cmocka_unit_test(without_a_queue_a_slow_follower_leaves_only_if_the_writes_have_fallen),
                 cmocka_unit_test(a_follower_that_has_stopped_outpaces_no_other),
                 cmocka_unit_test(producers_make_no_way_for_a_replica_that_is_being_added),
                 cmocka_unit_test(a_follower_that_has_resumed_its_session_is_not_absent),
