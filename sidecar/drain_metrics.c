@@ -110,7 +110,7 @@ void drain_metrics_note(const struct drain_status *s, enum drain_phase from)
         note_unprotected(drain_status_unprotected(s) ? s->ended_real_ms : 0);
         metric_set(&stalled, s->stalled);
         metric_set(&stop_blocked, s->blocked_ms / 1000);
-        metric_set(&open_ended, drain_terms_are_open(s->terms));
+        metric_set(&open_ended, drain_status_is_open(s));
         metric_set(&position, drain_phase_is_waiting(s->state) ? s->queue.position : 0);
         metric_set(&failures, s->failures);
         metric_set(&deadline, MAX(s->deadline_in_ms, INT64_C(0)) / 1000);

@@ -9,7 +9,7 @@
 int platform_check(const struct sidecar_config *c, char **ret_error)
 {
         json_auto_t *unit = NULL;
-        int64_t wanted_ms = wait_deadline_ms(&c->limits, 0);
+        int64_t wanted_ms = stop_plan_deadline_ms(&c->limits, 0);
         struct reason ignored;
         char name[320];
         int64_t limit_ms;

@@ -74,7 +74,7 @@ static void note_disk(struct sidecar *s, const char *path, int error)
 /* Also when its deadline is another one by the wall clock: it was given more time, or the clock was set. */
 static bool is_written(const struct active_drain *old, const struct active_drain *a)
 {
-        int64_t slack_ms = drain_terms_are_open(a->request.terms) ? EXTENDED_MS : CLOCK_SET_MS;
+        int64_t slack_ms = stop_terms_are_open(&a->request.terms) ? EXTENDED_MS : CLOCK_SET_MS;
         json_auto_t *was = stop_request_to_json(&old->request), *is = stop_request_to_json(&a->request);
 
         return json_equal(was, is) && llabs(old->deadline_real_ms - a->deadline_real_ms) < slack_ms;
@@ -178,9 +178,9 @@ static void leave(struct sidecar *s)
 static bool delays_exit(const struct sidecar *s, const struct drain_status *st)
 {
         bool is_long =
-                drain_terms_are_open(st->terms) && st->elapsed_ms > wait_deadline_ms(&s->config->limits, 0);
+                drain_status_is_open(st) && st->elapsed_ms > stop_plan_deadline_ms(&s->config->limits, 0);
 
-        return drain_phase_is_active(st->state) && !st->terms.blocks && !is_long;
+        return drain_phase_is_active(st->state) && !st->is_held && !is_long;
 }
 
 static void on_change(struct drain_run *run, enum drain_phase from, void *userdata)
@@ -224,7 +224,8 @@ static int on_heartbeat(struct loop *l, void *userdata)
         (void)l;
         (void)sd_notify(0, "WATCHDOG=1"); /* ignored where no watchdog is set */
         /* The command that would have restarted the broker has been killed. */
-        if (drain_phase_is_active(st->state) && st->terms.declines && !control_has_subscribers(s->control))
+        if (drain_phase_is_active(st->state) && st->terms.at_limit == LIMIT_WITHDRAWS &&
+            !control_has_subscribers(s->control))
                 drain_run_withdraw(s->run);
         if (drain_phase_is_active(st->state)) {
                 drain_metrics_note(st, st->state);
@@ -403,14 +404,12 @@ static void on_request(struct control_peer *p, const json_t *request, void *user
  * done, or joins it, and supplies the intent: logind's signal is the same for reboot and poweroff. */
 static void on_shutdown(bool begins, void *userdata)
 {
-        struct stop_request job = {.reason = "shutdown of the host",
-                                   .requested_by = SHUTDOWN_ASKS,
-                                   .host = HOST_GOES_DOWN,
-                                   .epoch = DRAIN_UNKNOWN,
-                                   .before_stop = true,
-                                   .intent = STOP_INTENT_UNDECIDED};
         struct sidecar *s = userdata;
+        struct stop_request job = stop_plan(
+                BY_LOGIND, &(struct stop_options){.intent = STOP_INTENT_UNDECIDED}, &s->config->limits);
 
+        stop_request_describe(&job, "shutdown of the host", SHUTDOWN_ASKS);
+        job.host = HOST_GOES_DOWN;
         if (!begins) {
                 if (strcmp(drain_run_status(s->run)->requested_by, SHUTDOWN_ASKS) == 0)
                         drain_run_undo(s->run);
@@ -544,7 +543,7 @@ static int resume(struct sidecar *s)
         if (r == 0 && left_ms <= 0)
                 r = -ETIME;
         /* Its command has continued without a sidecar, and would have its drain withdrawn. */
-        if (r == 0 && a.request.terms.declines)
+        if (r == 0 && stop_may_withdraw(&a.request))
                 return active_drain_remove(s->active_path);
         /* D2: which incarnation was to be drained is not known, and this may be the next one. */
         if (r == 0 && a.request.epoch == DRAIN_UNKNOWN)
@@ -554,7 +553,7 @@ static int resume(struct sidecar *s)
                              SL_STR("path", s->active_path), SL_ERR(r));
                 return active_drain_remove(s->active_path);
         }
-        a.request.deadline_ms = a.request.terms.elastic ? 0 : left_ms;
+        a.request.terms.deadline_ms = a.request.terms.progress_extends ? 0 : left_ms;
         slog_notice("drain-resumed", "resuming the previously active drain",
                     SL_STR("drain_id", a.request.drain_id), SL_INT("broker", a.broker),
                     SL_INT("left_ms", left_ms));

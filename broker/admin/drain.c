@@ -62,7 +62,7 @@ static json_t *holder_json(const struct slot_holder *h)
                                          h->drain_id, "state", slot_state_name(h->state), "since_ms",
                                          (json_int_t)h->since_ms, "expires_ms", (json_int_t)h->expires_ms,
                                          "reason", h->reason, "requested_by", h->requested_by, "intent",
-                                         stop_intent_name(h->intent), "host", h->host),
+                                         stop_intent_name(h->terms.intent), "host", h->host),
                                &back);
 }
 
@@ -238,6 +238,19 @@ bool admin_take_host(struct http_request *r, struct host_stop *ret)
         return false;
 }
 
+/* The released request spreads the terms over its query and its body. */
+static void read_terms(struct http_request *r, const struct drain_body *b, struct stop_terms *t)
+{
+        bool withdraws = http_query(r, "may_decline") != NULL && b->deadline_ms > STOP_WITHDRAWAL_MS;
+        int64_t left_ms = b->deadline_ms - (withdraws ? STOP_WITHDRAWAL_MS : 0);
+
+        t->at_limit = withdraws ? LIMIT_WITHDRAWS : LIMIT_STOPS;
+        t->deadline_ms = left_ms > 0 ? clock_real_ms() + left_ms : 0;
+        t->lease_ms = b->lease_ms;
+        if (b->force)
+                t->force = http_query(r, "overrule") ? FORCE_BY_OPERATOR : FORCE_BY_DEADLINE;
+}
+
 void admin_put_drain(struct http_request *r)
 {
         struct drain_request q = {.broker_id = r->id};
@@ -249,7 +262,7 @@ void admin_put_drain(struct http_request *r)
                 http_reply_error(r, MHD_HTTP_BAD_REQUEST, code, error);
                 return;
         }
-        if (stop_intent_parse(http_query(r, "intent"), &q.intent) < 0) {
+        if (stop_intent_parse(http_query(r, "intent"), &q.terms.intent) < 0) {
                 http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request",
                                  "intent must be stop, restart or undecided");
                 return;
@@ -265,14 +278,10 @@ void admin_put_drain(struct http_request *r)
         q.drain_id = b.drain_id;
         q.reason = b.reason;
         q.requested_by = b.requested_by;
-        q.lease_ms = b.lease_ms;
+
         q.replace = b.replace;
         q.cluster_stop = b.cluster_shutdown;
-        q.force = b.force;
-        q.overrule = http_query(r, "overrule") != NULL;
-        q.may_decline = http_query(r, "may_decline") != NULL && b.deadline_ms > STOP_WITHDRAWAL_MS;
-        b.deadline_ms -= q.may_decline ? STOP_WITHDRAWAL_MS : 0;
-        q.deadline_ms = b.deadline_ms > 0 ? clock_real_ms() + b.deadline_ms : 0;
+        read_terms(r, &b, &q.terms);
         http_wait_begin(r);
         controller_drain_start(admin_of(r)->env.controller, &q, on_drain, r); /* copies the strings */
 }

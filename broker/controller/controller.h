@@ -216,14 +216,11 @@ struct drain_request {
                 *drain_id; /* NULL or "": one is made up. The same id again: idempotent; retries what remains.
                             * A different id than the running drain's: INVALID_REQUEST unless @replace. */
         const char *reason, *requested_by; /* may be NULL */
-        int64_t deadline_ms; /* wall clock, 0: none; recorded and reported, the caller's policy acts on it */
-        int64_t lease_ms;  /* it is undone when nobody has asked for it for so long; 0: drain.slot.lease.ms */
+        /* Any force requires a reason. That of an operator also ends the wait of the drain's other clients.
+         */
+        struct stop_terms terms;
         bool replace;      /* with a reason: also takes the slot from another broker, whose drain is undone */
-        bool force;        /* D4: do not wait until stopping it is safe; with a reason */
-        bool overrule;     /* an operator set @force: it also ends the wait of the drain's other clients */
         bool cluster_stop; /* D8: all of the cluster is being stopped; nobody waits from here on */
-        bool may_decline;  /* no stop follows @deadline_ms, so it forces no move */
-        enum stop_intent intent;
         struct host_stop host;
         int64_t abandoned; /* see struct stop_proof */
 };

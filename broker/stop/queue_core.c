@@ -9,14 +9,14 @@
 
 #define TIME_MAX_MS INT32_MAX /* 24 days; it keeps products of a time and a count from overflowing */
 
-bool queue_must_yield(int32_t ahead, int64_t free_ms, int64_t left_ms)
+bool queue_must_yield(int32_t ahead, int64_t free_ms, enum at_limit at_limit, int64_t left_ms)
 {
         assert(ahead >= 0);
         if (ahead == 0)
                 return false;
         /* A stop near its deadline would go ahead without the slot while another broker holds it, which is
-         * worse than being unfair. */
-        if (left_ms > 0 && left_ms <= QUEUE_URGENT_MS)
+         * worse than being unfair. A caller that withdraws has no such excuse. */
+        if (stop_deadline_forces(at_limit) && left_ms > 0 && left_ms <= QUEUE_URGENT_MS)
                 return false;
         return free_ms < QUEUE_FIRST_MS + (int64_t)(ahead - 1) * QUEUE_NEXT_MS;
 }

@@ -10,6 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "stop/terms.h"
+
 #define QUEUE_FIRST_MS    15000 /* a free slot is reserved for the first waiter for this long */
 #define QUEUE_NEXT_MS     2000  /* after that, the slot opens to one more waiter at this interval */
 #define QUEUE_URGENT_MS   30000 /* a stop with no more time than this does not wait for its turn */
@@ -19,7 +21,7 @@
 
 /* Whether a stop must leave a slot that has been free for @free_ms to the @ahead waiters before it. @left_ms:
  * until its deadline; 0: it has none. */
-bool queue_must_yield(int32_t ahead, int64_t free_ms, int64_t left_ms);
+bool queue_must_yield(int32_t ahead, int64_t free_ms, enum at_limit at_limit, int64_t left_ms);
 /* Whether a stop arrived too long after the first waiter to pass it by joining the holders of its rack. */
 bool queue_overtakes(int64_t arrived_ms, int64_t first_arrived_ms);
 

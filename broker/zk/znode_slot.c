@@ -83,6 +83,7 @@ static int put_intent(struct buf *out, enum stop_intent intent)
 
 static int put_holder(const struct slot_holder *h, struct buf *out)
 {
+        bool may_decline = h->terms.deadline_ms > 0 && !stop_deadline_forces(h->terms.at_limit);
         int r = buf_printf(out, "{\"broker\":%d,\"epoch\":%lld", (int)h->broker, (long long)h->epoch);
 
         r = r < 0 ? r : put_text(out, "drain_id", h->drain_id);
@@ -91,11 +92,11 @@ static int put_holder(const struct slot_holder *h, struct buf *out)
         r = r < 0 ? r : put_number(out, "expires_ms", h->expires_ms);
         r = r < 0 ? r
                   : put_number(out, "deadline_ms",
-                               h->deadline_ms + (h->may_decline ? STOP_WITHDRAWAL_MS : 0));
-        if (h->may_decline)
+                               h->terms.deadline_ms + (may_decline ? STOP_WITHDRAWAL_MS : 0));
+        if (may_decline)
                 r = r < 0 ? r : buf_append_str(out, ",\"may_decline\":true");
-        if (h->lease_ms > 0)
-                r = r < 0 ? r : put_number(out, "lease_ms", h->lease_ms);
+        if (h->terms.lease_ms > 0)
+                r = r < 0 ? r : put_number(out, "lease_ms", h->terms.lease_ms);
         if (h->forced_moves > 0) {
                 r = r < 0 ? r : put_number(out, "forced_moves", h->forced_moves);
                 r = r < 0 ? r : put_number(out, "records_at_risk", h->records_at_risk);
@@ -104,7 +105,7 @@ static int put_holder(const struct slot_holder *h, struct buf *out)
         r = r < 0 ? r : put_number(out, "asked_ago_ms", h->asked_ago_ms);
         r = r < 0 ? r : put_text(out, "reason", h->reason);
         r = r < 0 ? r : put_text(out, "requested_by", h->requested_by);
-        r = r < 0 ? r : put_intent(out, h->intent);
+        r = r < 0 ? r : put_intent(out, h->terms.intent);
         if (h->rack[0])
                 r = r < 0 ? r : put_text(out, "rack", h->rack);
         if (h->host[0])
@@ -236,14 +237,14 @@ static int take_holder(const json_t *o, struct slot_holder *h)
         h->before_shutdown = json_is_true(json_object_get(o, "before_shutdown"));
         h->suspended = json_is_true(json_object_get(o, "suspended"));
         h->concurrent = json_is_true(json_object_get(o, "concurrent"));
-        h->intent = stop_intent_or_undecided(json_string_value(json_object_get(o, "intent")));
+        h->terms.intent = stop_intent_or_undecided(json_string_value(json_object_get(o, "intent")));
         r = take_who(o, &h->broker, &h->epoch);
         r = r < 0 ? r : take_text(o, "drain_id", h->drain_id);
         r = r < 0 ? r : take_name(o, "state", state_names, N_SLOT_STATES, &state);
         r = r < 0 ? r : take_number(o, "since_ms", 0, MAX_MS, &h->since_ms);
         r = r < 0 ? r : take_number(o, "expires_ms", 0, MAX_MS, &h->expires_ms);
-        r = r < 0 ? r : take_number(o, "deadline_ms", 0, MAX_MS, &h->deadline_ms);
-        r = r < 0 ? r : take_number(o, "lease_ms", 0, MAX_MS, &h->lease_ms);
+        r = r < 0 ? r : take_number(o, "deadline_ms", 0, MAX_MS, &h->terms.deadline_ms);
+        r = r < 0 ? r : take_number(o, "lease_ms", 0, MAX_MS, &h->terms.lease_ms);
         r = r < 0 ? r : take_number(o, "forced_moves", 0, INT32_MAX, &h->forced_moves);
         if (h->forced_moves > 0)
                 r = r < 0 ? r : take_number(o, "records_at_risk", -1, INT64_MAX, &h->records_at_risk);
@@ -255,9 +256,11 @@ static int take_holder(const json_t *o, struct slot_holder *h)
         r = r < 0 ? r : take_text(o, "requested_by", h->requested_by);
         if (r < 0)
                 return r;
-        h->may_decline =
-                json_is_true(json_object_get(o, "may_decline")) && h->deadline_ms > STOP_WITHDRAWAL_MS;
-        h->deadline_ms -= h->may_decline ? STOP_WITHDRAWAL_MS : 0;
+        h->terms.at_limit = LIMIT_STOPS;
+        if (json_is_true(json_object_get(o, "may_decline")) && h->terms.deadline_ms > STOP_WITHDRAWAL_MS) {
+                h->terms.at_limit = LIMIT_WITHDRAWS;
+                h->terms.deadline_ms -= STOP_WITHDRAWAL_MS;
+        }
         h->state = (enum slot_state)state;
         h->leaders = (int32_t)leaders;
         return 0;

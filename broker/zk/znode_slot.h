@@ -28,7 +28,7 @@
 #pragma once
 
 #include "base/buf.h"
-#include "base/stop_intent.h"
+#include "stop/terms.h"
 #include "base/util.h"
 
 #define ZNODE_STEPDOWN          "/stepdown"
@@ -57,13 +57,10 @@ struct slot_holder {
         bool concurrent;
         bool before_shutdown; /* its drain was granted before a shutdown, and outlasts it */
         bool suspended;       /* SLOT_DOWN: its drain resumes if the same process registers again */
-        bool may_decline;     /* no stop follows its deadline */
         enum slot_state state;
-        enum stop_intent intent;
-        int64_t since_ms, expires_ms, deadline_ms; /* deadline 0: none */
-        int64_t lease_ms; /* while it drains, when it asked for a shorter one than others have; 0: it did not
-                           */
-        int32_t leaders;  /* with RF > 1, when the drain began */
+        struct stop_terms terms; /* the znode keeps the intent, the lease, and the deadline with its effect */
+        int64_t since_ms, expires_ms;
+        int32_t leaders; /* with RF > 1, when the drain began */
         int64_t asked_ago_ms;
         int64_t forced_moves, records_at_risk; /* of this drain; -1 records: unknown */
         /* Not in the znode; the controller's own clock. */

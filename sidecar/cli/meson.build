@@ -43,7 +43,7 @@ cli_lib = static_library('cli', files(
         'drain/pod_fate.c',
         'drain/restart_report.c',
         'drain/stop_subject.c',
-        'drain/stop_terms.c',
+        'drain/caller.c',
         'drain/waiting_unit.c',
         'groups/cmd_groups.c',
         'groups/group_client.c',

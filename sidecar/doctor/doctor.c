@@ -151,11 +151,12 @@ static void check_redundancy(struct doctor *d)
 
 /* A broker authorizes a request before it reads the body, and rejects `force` without a reason. So this
  * request tests the token and starts nothing. */
-static const struct stop_request invalid_ask = {.drain_id = "",
-                                                .reason = "",
-                                                .requested_by = "stepdown doctor",
-                                                .epoch = DRAIN_UNKNOWN,
-                                                .force = true};
+static const struct stop_request invalid_ask = {
+        .drain_id = "",
+        .reason = "",
+        .requested_by = "stepdown doctor",
+        .epoch = DRAIN_UNKNOWN,
+        .terms = {.at_limit = LIMIT_REPORTS, .force = FORCE_BY_POLICY}};
 
 static bool is_authorized(const struct controller_result *reply)
 {

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/json_get.h"
-#include "core/wait_core.h"
+#include "stop/wait_core.h"
 #include "driver/check_facts_core.h"
 #include "host/model_core.h"
 #include "host/unit_core.h"
@@ -128,17 +128,23 @@ static bool drop_in_shortens_timeout(const json_t *unit)
         return unit_own_stop_timeout_ms(unit, 0) > stop_timeout_ms(unit);
 }
 
-static struct drain_terms hook_terms(const struct sidecar_config *c, const struct doctor_host *h)
+static struct stop_terms hook_terms(const struct sidecar_config *c, const struct doctor_host *h)
 {
         bool is_bound = h->platform == PLATFORM_POD || unit_timeout_is_fixed(h->unit);
 
-        return wait_terms_of_hook(&c->limits, c->deadline_policy, is_bound ? BOUND_PLATFORM : BOUND_NONE);
+        return stop_plan(is_bound ? BY_REBOOT : BY_SERVICE, &(struct stop_options){0}, &c->limits).terms;
+}
+
+static bool service_blocks(const struct sidecar_config *c)
+{
+        return stop_plan(BY_SERVICE, &(struct stop_options){0}, &c->limits).terms.at_limit == LIMIT_NONE;
 }
 
 static void judge_timeouts(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
 {
         const char *access = json_get_text(h->unit, "NotifyAccess");
-        int64_t wanted_ms = wait_deadline_ms(&c->limits, 0);
+        const struct stop_terms terms = hook_terms(c, h);
+        int64_t wanted_ms = terms.deadline_ms;
         struct reason fix;
 
         protect_fix(c, &fix);
@@ -147,7 +153,7 @@ static void judge_timeouts(const struct sidecar_config *c, const struct doctor_h
                              "systemd ends the wait after %" PRId64
                              " s, because NotifyAccess=%s keeps the hook from extending it to %" PRId64 " s",
                              stop_timeout_ms(h->unit) / 1000, access, wanted_ms / 1000);
-        else if (unit_timeout_is_fixed(h->unit) && c->deadline_policy == DRAIN_BLOCK)
+        else if (unit_timeout_is_fixed(h->unit) && service_blocks(c))
                 findings_add(f, "timeouts", FINDING_FAILED, fix.text,
                              "deadline.policy is block, but NotifyAccess=%s keeps the hook from extending "
                              "the unit's timeout",
@@ -166,13 +172,13 @@ static void judge_timeouts(const struct sidecar_config *c, const struct doctor_h
                              "run: systemctl daemon-reload; or set TimeoutStopSec=infinity",
                              "Stepdown's generator has not run or may not notify systemd, so a daemon-reload "
                              "would end a wait");
-        else if (c->unsafe_policy == DRAIN_UNSAFE_FORCE)
+        else if (terms.force == FORCE_BY_POLICY)
                 findings_add(f, "timeouts", FINDING_FAILED, "set unsafe.policy to wait",
                              "unsafe.policy is force, so an unsafe stop does not wait");
-        else if (hook_terms(c, h).blocks)
+        else if (terms.at_limit == LIMIT_NONE)
                 findings_add(f, "timeouts", FINDING_OK, "",
                              "a stop waits until it is safe, except in a reboot");
-        else if (wait_is_short(&c->limits, wanted_ms))
+        else if (stop_plan_is_short(&c->limits, wanted_ms))
                 findings_add(f, "timeouts", FINDING_WARNING,
                              "raise drain.deadline, and stop.timeout or the pod's grace period",
                              "the deadline of %" PRId64
@@ -181,8 +187,7 @@ static void judge_timeouts(const struct sidecar_config *c, const struct doctor_h
         else
                 findings_add(f, "timeouts", FINDING_OK, "",
                              "a stop waits up to %" PRId64 " s until it is safe%s", wanted_ms / 1000,
-                             drain_terms_are_open(hook_terms(c, h)) ? ", and longer while the queue moves"
-                                                                    : "");
+                             stop_terms_are_open(&terms) ? ", and longer while the queue moves" : "");
 }
 
 /* --- the host's processes --- */
@@ -410,13 +415,14 @@ void doctor_judge_check(const struct check_doc *check, struct findings *f)
 void doctor_judge_queue(const struct sidecar_config *c, const struct doctor_host *h, struct queue_report q,
                         struct findings *f)
 {
-        int64_t limit_ms = wait_queue_limit_ms(&c->limits, c->deadline_policy, hook_terms(c, h));
+        const struct stop_terms terms = hook_terms(c, h);
+        int64_t limit_ms = stop_plan_queue_limit_ms(&c->limits, &terms);
         bool measured = q.turn_ms != QUEUE_UNKNOWN;
         struct reason turn = {"no restart has been measured yet"};
         int64_t each_ms;
         bool fits;
 
-        if (h->unit && c->deadline_policy != DRAIN_BLOCK)
+        if (h->unit && !service_blocks(c))
                 findings_add(f, "deadline_policy", FINDING_WARNING, "set deadline.policy: block",
                              "a stop that is still unsafe at its deadline goes ahead");
         if (limit_ms == DRAIN_NEVER || q.nodes < 2)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "stop/plan_core.h"
 
 #define FILE_BYTES 16384
 
@@ -42,12 +43,13 @@ int active_drain_read(const char *path, struct active_drain *ret)
                 return -EBADMSG;
         ret->broker = broker;
         ret->deadline_real_ms = deadline;
-        ret->request.intent = intent;
+        ret->request.terms.intent = intent;
         ret->request.started_real_ms = started;
-        ret->request.deadline_ms = 0;
+        ret->request.terms.deadline_ms = 0;
         /* After a reboot, the service and its host would no longer be stopping. */
         ret->request.host = HOST_STAYS;
-        ret->request.local_stop = false;
+        if (stop_is_local(&ret->request))
+                ret->request.caller = BY_SUPERVISOR;
         ret->request.main_pid = 0;
         return 0;
 }

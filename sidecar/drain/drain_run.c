@@ -9,7 +9,6 @@
 
 #include "base/text.h"
 #include "base/clock.h"
-#include "base/json_get.h"
 #include "base/slog.h"
 #include "base/uuid.h"
 #include "drain/forecaster.h"
@@ -36,7 +35,6 @@ struct drain_run {
         int broker_at;    /* endpoint of the broker itself */
         bool broker_mute; /* it is registered without an admin listener */
 
-        struct stop_request request;
         bool has_cause;   /* status.message explains the present wait, or what the verdict lacks */
         bool assumed;     /* `broker` is a pod's ordinal that the local broker has not confirmed */
         bool identifying; /* this stop waits for the local broker's ID before it requests anything */
@@ -80,26 +78,31 @@ static uint32_t fresh_random(void)
 /* Whether the node that will stop is this host's, whatever ID the configuration gives it. */
 static bool concerns_this_host(const struct drain_run *run)
 {
-        return run->request.local_stop || (run->request.terms.declines && run->request.host != HOST_STAYS);
+        return stop_is_local(&run->core.request) ||
+               (stop_may_withdraw(&run->core.request) && run->core.request.host != HOST_STAYS);
 }
 
-static int send_request(struct drain_run *run, enum driver_op op, int endpoint,
-                        const struct stop_request *ask, query_fn fn, struct query **ret)
+static int send_request(struct drain_run *run, struct driver_request request, int endpoint, query_fn fn,
+                        struct query **ret)
 {
-        struct driver_request request = {
-                .op = op, .broker = run->broker, .ask = ask, .local_stop = run->request.local_stop};
-
-        if (ask && !ask->renew_only && op != DRIVER_DRAIN_UNDO) {
+        request.broker = run->broker;
+        request.local_stop = stop_is_local(&run->core.request);
+        if (request.ask && !request.attempt.renew_only && request.op != DRIVER_DRAIN_UNDO) {
                 request.host = run->host.stop;
-                request.host.scope = run->request.host;
+                request.host.scope = run->core.request.host;
         }
         if (endpoint != ANY_ENDPOINT)
                 request.endpoint = endpoints_get(&run->client->endpoints, endpoint);
-        if (op == DRIVER_OWN_STATUS)
+        if (request.op == DRIVER_OWN_STATUS)
                 request.local_stop = concerns_this_host(run);
-        if (run->identifying && op == DRIVER_OWN_STATUS)
+        if (run->identifying && request.op == DRIVER_OWN_STATUS)
                 request.broker = -1;
         return query_send(run->client, &request, fn, run, ret);
+}
+
+static int query_broker(struct drain_run *run, int endpoint, query_fn fn, struct query **ret)
+{
+        return send_request(run, (struct driver_request){.op = DRIVER_OWN_STATUS}, endpoint, fn, ret);
 }
 
 static int start_survey(struct drain_run *run)
@@ -109,40 +112,14 @@ static int start_survey(struct drain_run *run)
         return run->survey ? host_survey_start(run->survey, run->broker) : -ENOMEM;
 }
 
-/* The request as the driver gets it now. */
-static struct stop_request next_ask(const struct drain_run *run)
-{
-        const struct drain *d = &run->core;
-        struct stop_request ask = run->request;
-        bool by_policy = d->params.unsafe == DRAIN_UNSAFE_FORCE;
-
-        ask.epoch = d->epoch;
-        ask.last_leaders = d->remaining;
-        ask.deadline_ms = drain_limit_ms(d) - clock_mono_ms();
-        ask.may_decline = d->params.terms.declines && !ask.force;
-        ask.replace &= d->state == DRAIN_WAITING;
-        ask.strict = d->params.unsafe == DRAIN_UNSAFE_REFUSE;
-        ask.queues = drain_phase_is_waiting(d->state);
-        wait_describe_exits(d, clock_mono_ms(), &ask);
-        ask.terms.declines = d->declined != DRAIN_IDLE; /* this undo concerns only the drain itself */
-        if (ask.force || !drain_must_force(d, clock_mono_ms()))
-                return ask;
-        ask.force = true;
-        ask.hurried = !by_policy;
-        /* recorded; nobody gave a reason for this */
-        (void)snprintf(ask.reason, sizeof(ask.reason), "%.150s%s%s", run->request.reason,
-                       run->request.reason[0] ? "; " : "",
-                       by_policy ? "unsafe.policy is force" : "the deadline is near: whatever can move");
-        return ask;
-}
-
 static int start_controller_call(struct drain_run *run, enum drain_call call)
 {
         static const enum driver_op ops[] = {[DRAIN_CALL_PUT] = DRIVER_DRAIN_START,
                                              [DRAIN_CALL_GET] = DRIVER_DRAIN_POLL,
                                              [DRAIN_CALL_DELETE] = DRIVER_DRAIN_UNDO,
                                              [DRAIN_CALL_LOOK] = DRIVER_DRAIN_POLL};
-        const struct stop_request ask = next_ask(run);
+        struct driver_request request = {.op = ops[call]};
+        const struct stop_request ask = drain_next_request(&run->core, clock_mono_ms(), &request.attempt);
 
         if (run->identifying)
                 return -EAGAIN;
@@ -151,11 +128,15 @@ static int start_controller_call(struct drain_run *run, enum drain_call call)
                                "cannot determine the broker ID: set broker.id; %s", run->broker_message);
                 return -EDESTADDRREQ;
         }
-        if (run->request.host != HOST_STAYS && call != DRAIN_CALL_DELETE &&
+        if (run->core.request.host != HOST_STAYS && call != DRAIN_CALL_DELETE &&
             clock_mono_ms() - run->surveyed_ms > SURVEY_MS)
                 return start_survey(run);
-        return send_request(run, ops[call], run->core.endpoint, call == DRAIN_CALL_LOOK ? NULL : &ask,
-                            ask.terms.declines ? on_withdrawn : on_controller, &run->controller_call);
+        if (call == DRAIN_CALL_LOOK)
+                request.attempt = (struct stop_attempt){0};
+        else
+                request.ask = &ask;
+        return send_request(run, request, run->core.endpoint,
+                            request.attempt.withdraws ? on_withdrawn : on_controller, &run->controller_call);
 }
 
 static void cancel_calls(struct drain_run *run)
@@ -177,8 +158,7 @@ static bool perform(struct drain_run *run, const struct drain_effects *fx, struc
                 failed = true;
         }
         if (fx->ask_broker) /* a failure leaves no broker_call, which is handled below */
-                (void)send_request(run, DRIVER_OWN_STATUS, run->broker_at, NULL, on_broker,
-                                   &run->broker_call);
+                (void)query_broker(run, run->broker_at, on_broker, &run->broker_call);
         if (fx->wake_ms == DRAIN_NEVER)
                 loop_timer_disarm(run->timer);
         else
@@ -217,7 +197,7 @@ static void feed(struct drain_run *run, const struct drain_event *event)
         do {
                 ev.random = fresh_random();
                 drain_handle(&run->core, &ev, clock_mono_ms(), &fx);
-                run->request.proof = run->core.proof;
+
                 note_end(run, fx.from);
                 again = perform(run, &fx, &ev);
         } while (again);
@@ -261,7 +241,7 @@ static void note_drain_answer(struct drain_run *run, const struct drain_answer *
         ev->type = DRAIN_EV_CONTROLLER_ANSWER;
         ev->zookeeper_down = a->zookeeper_down;
         ev->controller.state = a->state;
-        ev->controller.ours = strcmp(a->drain_id, run->request.drain_id) == 0;
+        ev->controller.ours = strcmp(a->drain_id, run->core.request.drain_id) == 0;
         ev->controller.epoch = a->epoch;
         ev->controller.generation = a->generation;
         ev->controller.remaining = a->remaining;
@@ -269,11 +249,12 @@ static void note_drain_answer(struct drain_run *run, const struct drain_answer *
         ev->controller.rf1_led = a->rf1_led;
         ev->controller.blocked = a->blocked_total;
         /* The core has its own rule for a controller without ZooKeeper. */
-        if (a->ruling.decision == RULING_WAIT && !a->zookeeper_down && !run->request.force)
+        if (a->ruling.decision == RULING_WAIT && !a->zookeeper_down &&
+            run->core.request.terms.force != FORCE_BY_OPERATOR)
                 ev->controller.needed = MAX(a->isr_needed, 1);
         /* D1: the drain that is in progress is the one we wait for, whoever began it. */
         if (exists && a->state != CONTROLLER_CANCELLED)
-                text_copy(run->request.drain_id, sizeof(run->request.drain_id), a->drain_id);
+                text_copy(run->core.request.drain_id, sizeof(run->core.request.drain_id), a->drain_id);
         run->status.controller = a->controller;
         run->status.slot = a->slot;
         /* A drain that is requested again counts from zero, which must not erase the moves before it. */
@@ -295,13 +276,13 @@ static int learn_endpoint(struct drain_run *run, const char *base)
 
 static void note_host_ruling(struct drain_run *run, struct ruling ruling, struct drain_event *ev)
 {
-        bool concerns_host = run->request.host == HOST_GOES_DOWN || ruling.decision == RULING_WAIT;
+        bool concerns_host = run->core.request.host == HOST_GOES_DOWN || ruling.decision == RULING_WAIT;
         struct reason text;
 
         run->failed_surveys += ruling.cause == CAUSE_HOST_UNKNOWN;
-        ev->with_neighbours = run->request.host == HOST_GOES_DOWN && run->host.stop.n_neighbours > 0;
+        ev->with_neighbours = run->core.request.host == HOST_GOES_DOWN && run->host.stop.n_neighbours > 0;
         if ((concerns_host && host_report_explain(&run->host, run->broker, ruling.cause, &text)) ||
-            (!run->status.message[0] && host_report_warn(&run->host, &run->request, ruling, &text))) {
+            (!run->status.message[0] && host_report_warn(&run->host, &run->core.request, ruling, &text))) {
                 set_message(run, text.text);
                 run->has_cause = true;
         }
@@ -311,7 +292,7 @@ static void note_host_ruling(struct drain_run *run, struct ruling ruling, struct
 static void on_withdrawn(const struct controller_result *res, void *userdata)
 {
         struct drain_event ev = {
-                .type = DRAIN_EV_CONTROLLER_REFUSAL, .endpoint = -1, .http_status = res->http_status};
+                .type = DRAIN_EV_CONTROLLER_REFUSAL, .endpoint = -1, .refusal = res->refusal};
 
         if (res->error < 0)
                 ev.type = DRAIN_EV_CONTROLLER_FAILED;
@@ -335,7 +316,7 @@ static void note_followers(const struct drain_run *run, int32_t leaders, struct 
 static bool shows_fencing(const struct drain_run *run, const struct controller_result *res)
 {
         /* The driver also reports a fenced broker that still votes, or that has returned already. */
-        bool is_fenced = res->unknown_broker || json_is_true(json_object_get(res->json, "fenced"));
+        bool is_fenced = res->unknown_broker || res->losses.is_fenced;
 
         /* A Stepdown broker counts what it abandons. */
         return is_fenced && run->config->broker_kind == BROKER_KAFKA;
@@ -344,17 +325,17 @@ static bool shows_fencing(const struct drain_run *run, const struct controller_r
 static void on_controller(const struct controller_result *res, void *userdata)
 {
         struct drain_event ev = {
-                .endpoint = -1, .http_status = res->http_status, .ruling = res->ruling, .queue = res->queue};
+                .endpoint = -1, .refusal = res->refusal, .ruling = res->ruling, .queue = res->queue};
         struct drain_run *run = userdata;
 
         set_message(run, res->message);
         run->has_cause = res->has_cause;
         note_host_ruling(run, res->ruling, &ev);
         run->status.queue = res->queue;
-        run->status.unreplicated = unreplicated_from_json(res->json);
+        run->status.unreplicated = res->losses.unreplicated;
         ev.proof.is_fenced = shows_fencing(run, res);
-        ev.proof.runs_unregistered = json_is_true(json_object_get(res->json, "runs_unregistered"));
-        ev.proof.deleted_leaders = (int32_t)json_get_int(res->json, "deleted_leaders", 0);
+        ev.proof.runs_unregistered = res->losses.runs_unregistered;
+        ev.proof.deleted_leaders = res->losses.deleted_leaders;
         if (res->affected)
                 run->status.affected = *res->affected;
         if (res->error < 0) {
@@ -374,7 +355,7 @@ static void on_controller(const struct controller_result *res, void *userdata)
                                 memcpy(run->status.blocked, res->blocked,
                                        res->n_blocked * sizeof(res->blocked[0]));
                 }
-                ev.drain_ended = res->drain_ended;
+
                 if (res->slot_held || res->unsafe) {
                         run->status.slot = *res->slot;
                         note_followers(run, res->remaining, &ev.proof);
@@ -417,12 +398,12 @@ static bool acknowledged_zero(const struct drain_run *run)
  * says that it is another one. */
 static bool is_wrong_host(const struct drain_run *run, const struct broker_answer *a)
 {
-        enum main_process whose = main_process_is(run->request.main_pid, a->pid, a->started_real_ms);
+        enum main_process whose = main_process_is(run->core.request.main_pid, a->pid, a->started_real_ms);
 
         /* Exact where both are known. Process IDs and ages can coincide on identical hosts. */
-        if (run->request.main_pid > 0 && run->request.invocation_id[0] && a->invocation_id[0])
-                whose = strcmp(run->request.invocation_id, a->invocation_id) == 0 ? MAIN_PROCESS_OWN
-                                                                                  : MAIN_PROCESS_OTHER;
+        if (run->core.request.main_pid > 0 && run->core.request.invocation_id[0] && a->invocation_id[0])
+                whose = strcmp(run->core.request.invocation_id, a->invocation_id) == 0 ? MAIN_PROCESS_OWN
+                                                                                       : MAIN_PROCESS_OTHER;
         if (concerns_this_host(run) && a->on_this_host)
                 whose = MAIN_PROCESS_OWN;
         return whose == (a->broker == run->broker ? MAIN_PROCESS_OTHER : MAIN_PROCESS_OWN);
@@ -451,7 +432,7 @@ static struct node_probe probe_of(struct drain_run *run, const struct controller
          */
         if (run->config->broker_kind == BROKER_KAFKA)
                 return res->raw->probe ? *res->raw->probe : (struct node_probe){0};
-        return main_process_probe(run->request.main_pid, res->contact, &run->activity);
+        return main_process_probe(run->core.request.main_pid, res->contact, &run->activity);
 }
 
 static void on_broker(const struct controller_result *res, void *userdata)
@@ -550,7 +531,8 @@ void drain_run_refresh(struct drain_run *run)
                 return;
         run->refresh_ms = clock_mono_ms();
         /* After a failure the configured endpoints remain. */
-        (void)send_request(run, DRIVER_CLUSTER, ANY_ENDPOINT, NULL, on_cluster, &run->refresh_call);
+        (void)send_request(run, (struct driver_request){.op = DRIVER_CLUSTER}, ANY_ENDPOINT, on_cluster,
+                           &run->refresh_call);
 }
 
 /* --- one question without a drain --- */
@@ -584,13 +566,13 @@ static void on_query_broker(const struct controller_result *res, void *userdata)
 
 static int ask_query(struct drain_run *run)
 {
-        struct stop_request ask = stop_request_of_drain(run->query_id ?: "");
+        const struct stop_request ask = stop_request_of_drain(run->query_id ?: "");
+        const struct driver_request poll = {
+                .op = DRIVER_DRAIN_POLL, .ask = run->query_id ? &ask : NULL, .attempt.renew_only = true};
 
-        ask.renew_only = true;
         if (run->broker < 0)
-                return send_request(run, DRIVER_OWN_STATUS, 0, NULL, on_query_broker, &run->controller_call);
-        return send_request(run, DRIVER_DRAIN_POLL, ANY_ENDPOINT, run->query_id ? &ask : NULL, on_query,
-                            &run->controller_call);
+                return query_broker(run, 0, on_query_broker, &run->controller_call);
+        return send_request(run, poll, ANY_ENDPOINT, on_query, &run->controller_call);
 }
 
 /* What is asked for now matters more; the question was about the state before. */
@@ -627,7 +609,7 @@ int drain_run_send(struct drain_run *run, enum driver_op op, query_fn fn, void *
         const struct driver_request request = {.op = op,
                                                .endpoint = endpoints_get(&run->client->endpoints, 0),
                                                .broker = run->broker,
-                                               .local_stop = run->request.local_stop};
+                                               .local_stop = stop_is_local(&run->core.request)};
 
         return query_send(run->client, &request, fn, userdata, ret);
 }
@@ -647,42 +629,32 @@ static int name_drain(struct stop_request *request)
 /* Adds what this process knows to a caller's request. */
 static struct stop_request complete_request(struct drain_run *run, const struct stop_request *given)
 {
-        bool service_waits = run->request.local_stop && drain_phase_is_active(run->core.state);
+        bool service_waits = stop_is_local(&run->core.request) && drain_phase_is_active(run->core.state);
         /* Redpanda has no record, so there a declaration concerns only this node. */
         bool repeats_shutdown =
                 run->config->broker_kind == BROKER_REDPANDA && drain_run_override(run) == OVERRIDE_SHUTDOWN;
         struct stop_request r = *given;
 
-        wait_complete_terms(&run->config->limits, &r);
         if (!driver_has(run->config->broker_kind, DRIVER_JUDGES_HOSTS))
                 r.host = HOST_STAYS;
         /* A pod that is deleted may come back with another volume. */
-        r.keeps_disk = r.intent == STOP_INTENT_RESTART && !getenv("KUBERNETES_SERVICE_HOST");
+        r.keeps_disk = r.terms.intent == STOP_INTENT_RESTART && !getenv("KUBERNETES_SERVICE_HOST");
         wait_override_apply(&run->override, &r, service_waits, clock_mono_ms());
         r.cluster_stop |= repeats_shutdown;
-        if (r.force && !r.reason[0])
-                memcpy(r.reason, run->request.reason, sizeof(r.reason));
+        if (r.terms.force == FORCE_BY_OPERATOR && !r.reason[0])
+                memcpy(r.reason, run->core.request.reason, sizeof(r.reason));
         return r;
 }
 
-/* D1: the drain in progress is the one that is asked for; but it may be asked for with more force now, or
- * with more time: who waits for it may have longer than who began it. */
 static void join(struct drain_run *run, const struct stop_request *next)
 {
-        const struct stop_request before = run->request;
-        struct drain_params params;
+        const struct stop_settings settings = sidecar_config_settings(run->config);
+        enum host_scope host = run->core.request.host;
 
-        stop_request_merge(&run->request, next);
-        run->core.proof = run->request.proof;
+        drain_join(&run->core, &settings, next, clock_mono_ms());
         run->status.before_stop |= next->before_stop;
-        run->core.ask_anew |=
-                run->request.cluster_stop != before.cluster_stop || run->request.intent != before.intent;
-        /* The platform's time counts from the request that has brought its limit. */
-        sidecar_config_params(run->config, next->deadline_ms, &params);
-        wait_apply_request(&run->request, 0, &params);
-        wait_join(&run->core, &params, next->local_stop, clock_mono_ms());
         /* The response in flight could clear the stop of this node alone. */
-        if (run->request.host != before.host) {
+        if (run->core.request.host != host) {
                 run->controller_call = query_cancel(run->controller_call);
                 resume_call(run);
         }
@@ -690,24 +662,22 @@ static void join(struct drain_run *run, const struct stop_request *next)
 
 static void begin(struct drain_run *run, const struct stop_request *request, bool in_shutdown)
 {
-        run->request = *request;
+        const struct stop_settings settings = sidecar_config_settings(run->config);
+
         run->status = (struct drain_status){.controller = -1, .before_stop = request->before_stop};
         run->has_cause = false;
         (void)activity_has_paused(&run->activity, request->main_pid); /* the first reading */
         run->survey = host_survey_free(run->survey);
         run->host = (struct host_report){0};
         run->surveyed_ms = run->failed_surveys = 0;
-        run->identifying = request->local_stop && run->assumed;
+        run->identifying = stop_is_local(request) && run->assumed;
         run->ended_real_ms = 0;
         run->started_real_ms = request->started_real_ms > 0 ? request->started_real_ms : clock_real_ms();
         run->before_ms =
                 request->started_real_ms > 0 ? MAX(clock_real_ms() - run->started_real_ms, INT64_C(0)) : 0;
-        sidecar_config_params(run->config, request->deadline_ms, &run->core.params);
-        wait_apply_request(&run->request, run->before_ms, &run->core.params);
-        run->core.params.in_shutdown = in_shutdown;
+        drain_prepare(&run->core, &settings, request, run->before_ms);
         drain_run_refresh(run);
-        feed(run, &(struct drain_event){
-                          .type = DRAIN_EV_START, .epoch = request->epoch, .inherited = request->proof});
+        feed(run, &(struct drain_event){.type = DRAIN_EV_START, .in_shutdown = in_shutdown});
 }
 
 int drain_run_start(struct drain_run *run, const struct stop_request *request)
@@ -736,7 +706,7 @@ int drain_run_start(struct drain_run *run, const struct stop_request *request)
 
 const struct stop_request *drain_run_request(const struct drain_run *run)
 {
-        return &run->request;
+        return &run->core.request;
 }
 
 void drain_run_undo(struct drain_run *run)
@@ -747,7 +717,8 @@ void drain_run_undo(struct drain_run *run)
         if (!drain_phase_is_active(run->core.state))
                 run->before_ms = 0;
         /* Only a service whose hook is still waiting stops after an undo. */
-        run->status.before_stop &= run->request.local_stop && drain_phase_is_active(run->core.state);
+        run->status.before_stop &=
+                stop_is_local(&run->core.request) && drain_phase_is_active(run->core.state);
         run->override = (struct wait_override){0};
         run->ended_real_ms = 0;
         feed(run, &(struct drain_event){.type = DRAIN_EV_UNDO});
@@ -793,10 +764,10 @@ const struct drain_status *drain_run_status(struct drain_run *run)
         int64_t now_ms = clock_mono_ms();
         struct drain_status *s = &run->status;
 
-        memcpy(s->drain_id, run->request.drain_id, sizeof(s->drain_id));
-        memcpy(s->reason, run->request.reason, sizeof(s->reason));
-        memcpy(s->requested_by, run->request.requested_by, sizeof(s->requested_by));
-        s->intent = run->request.intent;
+        memcpy(s->drain_id, run->core.request.drain_id, sizeof(s->drain_id));
+        memcpy(s->reason, run->core.request.reason, sizeof(s->reason));
+        memcpy(s->requested_by, run->core.request.requested_by, sizeof(s->requested_by));
+        s->intent = d->request.terms.intent;
         s->broker = run->broker;
         s->state = d->state;
         s->why = d->why;
@@ -817,16 +788,17 @@ const struct drain_status *drain_run_status(struct drain_run *run)
         if (d->state != DRAIN_IDLE)
                 s->elapsed_ms = run->before_ms + (drain_phase_is_ended(d->state) ? d->ended_ms : now_ms) -
                                 d->started_ms;
-        s->deadline_in_ms = drain_phase_is_active(d->state) ? drain_limit_ms(d) - now_ms : 0;
-        s->local_stop = run->request.local_stop;
+        s->deadline_in_ms = drain_phase_is_active(d->state) ? d->deadline_ms - now_ms : 0;
+        s->local_stop = stop_is_local(&run->core.request);
         s->ruling = d->ruling;
-        s->terms = d->params.terms;
-        s->terms.blocks = drain_is_blocked(d) && (d->state != DRAIN_REQUESTING || d->failures > 0);
-        s->blocked_ms = s->terms.blocks ? now_ms - d->progress_ms : 0;
+        s->terms = d->request.terms;
+        s->terms.at_limit = stop_limit_of(&d->request);
+        s->is_held = drain_is_blocked(d) && (d->state != DRAIN_REQUESTING || d->failures > 0);
+        s->blocked_ms = s->is_held ? now_ms - d->progress_ms : 0;
         /* A hook that blocks requests another drain instead. */
-        if (d->state == DRAIN_ABORTED && d->params.terms.blocks)
+        if (d->state == DRAIN_ABORTED && d->request.terms.at_limit == LIMIT_NONE)
                 s->before_stop = false;
-        if (d->params.terms.declines && drain_phase_is_ended(d->state) &&
+        if (stop_may_withdraw(&d->request) && drain_phase_is_ended(d->state) &&
             drain_phase_exit_status(d->state) != 0)
                 s->before_stop = false;
         s->proof = d->proof;
@@ -851,7 +823,9 @@ int drain_run_new(struct loop *loop, const struct sidecar_config *config, drain_
                   void *userdata, struct drain_run **ret)
 {
         cleanup_with(drain_run_freep) struct drain_run *run = calloc(1, sizeof(*run));
-        struct drain_params params;
+        const struct stop_settings settings = sidecar_config_settings(config);
+        const struct stop_request idle = stop_plan(BY_OPERATOR, &(struct stop_options){0}, &config->limits);
+        const struct drain_params params = stop_plan_params(&config->limits, &settings.pace, &idle);
         const struct driver_config driver = sidecar_config_driver(config);
         int r;
 
@@ -866,7 +840,7 @@ int drain_run_new(struct loop *loop, const struct sidecar_config *config, drain_
         r = querier_new(loop, &driver, &run->client);
         if (r < 0)
                 return r;
-        sidecar_config_params(config, 0, &params);
+
         drain_init(&run->core, &params, run->client->endpoints.n);
         r = loop_add_timer(loop, on_timer, run, &run->timer);
         if (r == 0)

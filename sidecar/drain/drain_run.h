@@ -31,7 +31,7 @@ void drain_run_set_broker(struct drain_run *run, int32_t broker);
 int drain_run_start(struct drain_run *run, const struct stop_request *request) must_check;
 /* Of the last drain, with what other callers have added. */
 const struct stop_request *drain_run_request(const struct drain_run *run);
-/* The caller has been interrupted. Undoes the drain if its terms decline. */
+/* The caller has been interrupted. Undoes the drain if that caller may withdraw. */
 void drain_run_withdraw(struct drain_run *run);
 /* The operator's decision that applies to the next stop. */
 enum override_kind drain_run_override(const struct drain_run *run);

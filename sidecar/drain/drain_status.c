@@ -9,7 +9,7 @@
 
 #include "base/json_get.h"
 #include "base/text.h"
-#include "core/own_exit_core.h"
+#include "stop/own_exit_core.h"
 
 void format_time_utc(int64_t real_ms, char out[32])
 {
@@ -131,7 +131,7 @@ static int fill_json(const struct drain_status *s, json_t *o)
         bad |= set(o, "forecast", forecast_to_json(&s->forecast));
         bad |= set(o, "queue", queue_to_json(&s->queue));
         bad |= set(o, "proof", proof_to_json(&s->proof));
-        bad |= set(o, "terms", drain_terms_to_json(s->terms));
+        bad |= set(o, "terms", stop_terms_to_json(&s->terms, s->is_held));
         bad |= set(o, "blocked_seconds", json_real((double)s->blocked_ms / 1000.0));
         bad |= set(o, "unprotected", unprotected ? json_string(unprotected) : json_null());
         bad |= set(o, "forced_moves", s->forced.reported ? json_integer(s->forced.count) : json_null());
@@ -244,7 +244,7 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
         ret->local_stop = json_is_true(json_object_get(o, "local_stop"));
         ret->forecast = forecast_from_json(json_object_get(o, "forecast"));
         ret->queue = queue_from_json(json_object_get(o, "queue"));
-        ret->terms = drain_terms_from_json(o);
+        ret->terms = stop_terms_from_json(o, &ret->is_held);
         ret->proof = proof_from_json(o);
         ret->ruling = ruling_from_json(o);
         /* A sidecar that states the gap has judged its verdict, even if it names no ruling. */
@@ -290,7 +290,7 @@ static void add(struct line *l, const char *fmt, ...)
 /* Who only looks at a drain does not know its deadline. */
 static void add_deadline(struct line *l, const struct drain_status *s)
 {
-        if (s->deadline_in_ms > 0 && !s->terms.blocks)
+        if (s->deadline_in_ms > 0 && !s->is_held)
                 add(l, " (deadline in %" PRId64 " s)", s->deadline_in_ms / 1000);
 }
 
@@ -343,7 +343,7 @@ static void add_unsafe(struct line *l, const struct drain_status *s)
                 add(l, "%" PRId32 " partition%s would go offline or below min.insync.replicas",
                     s->blocked_total, s->blocked_total == 1 ? "" : "s");
         /* A wait without a limit needs the space for the command that ends it. */
-        if (s->leaders >= 0 && !s->terms.blocks)
+        if (s->leaders >= 0 && !s->is_held)
                 add(l, "; %" PRId32 " leader partition%s left", s->leaders, s->leaders == 1 ? "" : "s");
         add_deadline(l, s);
         if (s->n_blocked > 0)
@@ -360,9 +360,9 @@ static void add_forecast(struct line *l, const struct drain_status *s, const cha
         forecast_text(&s->forecast, text);
         catch_up_time_text(s->deadline_in_ms, time);
         add(l, "%s%s", before, text);
-        if (s->local_stop && !s->terms.blocks)
+        if (s->local_stop && !s->is_held)
                 add(l, "; this stop is forced in %s%s", time,
-                    s->terms.elastic ? " unless something ahead of it makes progress" : "");
+                    s->terms.progress_extends ? " unless something ahead of it makes progress" : "");
 }
 
 static void add_way_out(struct line *l, const struct drain_status *s)
@@ -388,7 +388,7 @@ static void add_outlook(struct line *l, const struct drain_status *s)
                 add(l, "; %s", queue);
         if (s->closed_exit.text[0])
                 add(l, "; %.300s", s->closed_exit.text);
-        if (s->terms.blocks) {
+        if (s->is_held) {
                 add(l, "; deadline.policy is block; ");
                 add_way_out(l, s);
         }
@@ -535,7 +535,7 @@ void drain_status_line(const struct drain_status *s, char *out, size_t size)
 
 bool drain_status_stop_waits(const struct drain_status *s)
 {
-        bool is_delayed = drain_phase_is_waiting(s->state) || s->failures > 0 || s->terms.blocks;
+        bool is_delayed = drain_phase_is_waiting(s->state) || s->failures > 0 || s->is_held;
         /* That wait ends within seconds. */
         bool joins_shutdown = s->ruling.cause == CAUSE_SHUTDOWN_SPREADS;
 
@@ -554,7 +554,7 @@ void drain_status_notice(const struct drain_status *s, char *out, size_t size)
         else
                 add(&l, "The stop of the broker waits");
         add(&l, ", and Ctrl-C does not cancel it. %s", status);
-        if (!s->terms.blocks) {
+        if (!s->is_held) {
                 add(&l, "; ");
                 add_way_out(&l, s);
         }

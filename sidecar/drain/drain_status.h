@@ -13,9 +13,9 @@
 
 #include "base/buf.h"
 #include "driver/query.h"
-#include "core/drain_evidence_core.h"
+#include "stop/drain_evidence_core.h"
 #include "driver/forecast_core.h"
-#include "core/wait_core.h"
+#include "stop/wait_core.h"
 
 #define DRAIN_LINE_SIZE 1536
 
@@ -39,9 +39,10 @@ struct drain_status {
         struct forecast forecast;
         struct ruling ruling; /* the last one; drain_status_outcome() completes its gap */
         struct queue_report queue;
-        struct drain_terms terms; /* `blocks` only while it does */
-        int64_t blocked_ms;       /* how long it has blocked without progress */
-        struct slot_info slot;    /* who holds the cluster's drain slot, as last heard */
+        struct stop_terms terms; /* never LIMIT_NONE */
+        bool is_held;            /* the deadline moves ahead, because the stop is unsafe */
+        int64_t blocked_ms;      /* how long it has blocked without progress */
+        struct slot_info slot;   /* who holds the cluster's drain slot, as last heard */
         size_t n_blocked;
         struct blocked_partition blocked[BLOCKED_MAX];
         struct affected_topics affected;
@@ -72,6 +73,11 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret) must_check
 /* "Draining: 12 leader partitions remain (deadline in 1498 s), 40.0/s; [orders,3] no_other_in_sync_replica".
  * Always one line of at most @size - 1 bytes. */
 void drain_status_line(const struct drain_status *s, char *out, size_t size);
+/* Whether the wait can outlast any deadline. */
+static inline bool drain_status_is_open(const struct drain_status *s)
+{
+        return s->is_held || stop_terms_are_open(&s->terms);
+}
 /* Whether a service's stop waits for a cause that the line names. */
 bool drain_status_stop_waits(const struct drain_status *s);
 /* What the operator who ran systemctl needs to know about such a stop. */

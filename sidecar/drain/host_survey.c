@@ -280,7 +280,7 @@ bool host_report_warn(const struct host_report *r, const struct stop_request *re
                       struct reason *ret)
 {
         /* A hook knows whether its host goes down, and a gap or an exit has a message of its own. */
-        if (request->host != HOST_MAY_GO_DOWN || request->local_stop || ruling.decision != RULING_GO ||
+        if (request->host != HOST_MAY_GO_DOWN || stop_is_local(request) || ruling.decision != RULING_GO ||
             ruling.gap != GAP_NONE || stop_cause_is_exit(ruling.cause))
                 return false;
         if (r->stop.ensemble != ENSEMBLE_TOO_SMALL && r->stop.ensemble != ENSEMBLE_UNKNOWN)

@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-#include "core/drain_core.h"
+#include "stop/machine_core.h"
 #include "host/activity.h"
 
 enum main_process {

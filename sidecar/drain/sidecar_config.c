@@ -28,7 +28,7 @@ static const char *const single_choices[] = {"ignore", "wait", "refuse", NULL};
 static const char *const gate_choices[] = {"enforce", "warn", NULL};
 static const char *const failure_choices[] = {"ignore", "fail", NULL};
 static const char *const exits_choices[] = {"all", "dead", NULL};
-static const char *const policy_choices[] = {"proceed", "hold", "abort", "block", NULL};
+static const char *const policy_choices[] = {"proceed", "block", NULL};
 
 const struct config_row sidecar_config_rows[] = {
         {"broker.id", CONFIG_INT32, AT(broker_id), "-1", .min = -1, .max = INT32_MAX,
@@ -176,13 +176,14 @@ const struct config_row sidecar_config_rows[] = {
         {"exit.delay", CONFIG_DURATION_MS, AT(exit_delay_ms), "0", .max = DAY_MS,
          .help = "How long to wait for a drain request after SIGTERM. For a sidecar container that receives "
                  "SIGTERM as the broker's preStop hook starts."},
-        {"deadline.policy", CONFIG_ENUM, AT(deadline_policy), "block", .choices = policy_choices,
+        {"deadline.policy", CONFIG_ENUM, AT(limits.deadline_policy), "block", .choices = policy_choices,
          .default_may_repeat = true, .reloadable = true,
-         .help = "At the deadline: block (under systemctl stop and restart, wait until the stop is safe or "
-                 "forced, or takes an exit; in a reboot or a pod, proceed), proceed (stop and report the "
-                 "remaining partitions), hold (wait until stop.timeout nearly expires) or abort (undo the "
-                 "drain)."},
-        {"unsafe.policy", CONFIG_ENUM, AT(unsafe_policy), "wait", .choices = unsafe_choices,
+         .help = "What a stop does if it stays unsafe or cannot be checked. block: systemctl stop and "
+                 "restart wait "
+                 "until it is safe or forced, or takes an exit; a reboot or a pod waits until its deadline. "
+                 "proceed: every stop goes ahead at "
+                 "its deadline, or after no.controller.budget without a controller, and is reported."},
+        {"unsafe.policy", CONFIG_ENUM, AT(limits.unsafe_policy), "wait", .choices = unsafe_choices,
          .reloadable = true,
          .help = "While a stop would take a partition offline or below min.insync.replicas, and waiting can "
                  "help: wait (move what can move shortly before the deadline), refuse (fail immediately, "
@@ -202,7 +203,8 @@ const struct config_row sidecar_config_rows[] = {
                  "expires and the broker may lead again. 0: never renew."},
         {"no.controller.budget", CONFIG_DURATION_MS, AT(limits.budgets.no_controller_ms), "60s", .min = 1,
          .max = DAY_MS, .reloadable = true,
-         .help = "How long to retry a drain or undo while no controller with a quorum responds."},
+         .help = "How long a command retries while no controller with a quorum responds. A stop hook gives "
+                 "up then only with deadline.policy proceed."},
         {"broker.silent.budget", CONFIG_DURATION_MS, AT(limits.budgets.silent_ms), "30s", .min = 1,
          .max = DAY_MS, .reloadable = true,
          .help = "How long to wait for an unresponsive broker to confirm that it leads no partitions, or for "
@@ -423,19 +425,16 @@ void sidecar_config_done(struct sidecar_config *c)
         c->token = token_free(c->token);
 }
 
-void sidecar_config_params(const struct sidecar_config *c, int64_t requested_ms, struct drain_params *ret)
+struct stop_settings sidecar_config_settings(const struct sidecar_config *c)
 {
-        *ret = (struct drain_params){
-                .settle_ms = c->settle_ms,
-                .stall_ms = c->stall_ms,
-                .poll_ms = MAX(c->poll_ms, driver_of(c->broker_kind)->min_poll_ms),
-                .backoff_min_ms = c->backoff_min_ms,
-                .backoff_max_ms = c->backoff_max_ms,
-                .policy = (enum drain_policy)c->deadline_policy,
-                .unsafe = (enum drain_unsafe)c->unsafe_policy,
-                .single = (enum single_replica_policy)c->single_policy,
-        };
-        wait_set_times(&c->limits, requested_ms, ret);
+        return (struct stop_settings){
+                .limits = c->limits,
+                .pace = {.settle_ms = c->settle_ms,
+                         .stall_ms = c->stall_ms,
+                         .poll_ms = MAX(c->poll_ms, driver_of(c->broker_kind)->min_poll_ms),
+                         .backoff_min_ms = c->backoff_min_ms,
+                         .backoff_max_ms = c->backoff_max_ms,
+                         .single = (enum single_replica_policy)c->single_policy}};
 }
 
 void sidecar_config_limits(const struct sidecar_config *c, struct http_limits *ret)

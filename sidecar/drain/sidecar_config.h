@@ -6,7 +6,7 @@
 #include "base/config.h"
 #include "driver/query.h"
 #include "base/reason.h"
-#include "core/wait_core.h"
+#include "stop/run_core.h"
 
 #define SIDECAR_CONFIG_DEFAULT    "/etc/stepdown/sidecar.yaml"
 #define SIDECAR_ENDPOINT_DEFAULT  "http://127.0.0.1:9644"
@@ -34,9 +34,7 @@ struct sidecar_config {
         char *admin_ca_file, *admin_cert_file, *admin_key_file;
         char *http_listener, *http_cert_file, *http_key_file; /* http_listener "": none */
         struct wait_limits limits;
-        int deadline_policy; /* enum drain_policy */
-        int unsafe_policy;   /* enum drain_unsafe */
-        int single_policy;   /* enum single_replica_policy */
+        int single_policy; /* enum single_replica_policy */
         int64_t drained_hold_ms;
         bool shutdown_delay; /* hold logind's delay lock */
         bool shutdown_detect;
@@ -85,9 +83,7 @@ static inline void sidecar_config_donep(struct sidecar_config *c)
         sidecar_config_done(c);
 }
 
-/* The drain's budgets for a deadline asked for, 0: the configured one. It is cut to what stop.timeout leaves.
- */
-void sidecar_config_params(const struct sidecar_config *c, int64_t requested_ms, struct drain_params *ret);
+struct stop_settings sidecar_config_settings(const struct sidecar_config *c);
 /* "host:port", ":port" or "*:port" (every address). -EINVAL, -ERANGE. */
 int sidecar_config_listener(const char *text, char host[256], uint16_t *ret_port) must_check;
 void sidecar_config_limits(const struct sidecar_config *c, struct http_limits *ret);

@@ -442,6 +442,20 @@ struct record_count unreplicated_from_json(const json_t *o)
                                      .n = MAX(n, INT64_C(0))};
 }
 
+int loss_report_from_json(const json_t *o, struct loss_report *ret)
+{
+        struct reader r = {0};
+        const struct loss_report report = {.unreplicated = unreplicated_from_json(o),
+                                           .deleted_leaders = count_or_zero(&r, o, "deleted_leaders"),
+                                           .is_fenced = flag(&r, o, "fenced"),
+                                           .runs_unregistered = flag(&r, o, "runs_unregistered")};
+
+        if (r.bad)
+                return -EBADMSG;
+        *ret = report;
+        return 0;
+}
+
 static void read_drain_answer(struct reader *r, const json_t *o, struct drain_answer *a)
 {
         a->state = read_drain_state(r, o);

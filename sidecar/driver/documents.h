@@ -13,7 +13,7 @@
 #include "controller/model/demotion_core.h"
 #include "stop/return_core.h"
 #include "stop/ruling_json.h"
-#include "core/drain_core.h"
+#include "stop/machine_core.h"
 #include "driver/affected_topics.h"
 #include "driver/driver.h"
 
@@ -174,6 +174,13 @@ struct record_count {
         int64_t n;
 };
 
+/* What a response to a drain operation reports of the broker's records, whether it succeeds or not. */
+struct loss_report {
+        struct record_count unreplicated; /* that no successor has yet */
+        int32_t deleted_leaders;
+        bool is_fenced, runs_unregistered;
+};
+
 struct drain_answer {
         struct ruling ruling; /* for a stop now; derived here if the cluster gives none */
         struct queue_report queue;
@@ -265,3 +272,5 @@ int slot_from_json(const json_t *o, struct slot_info *ret) must_check;
 int forced_moves_from_json(const json_t *o, struct forced_moves *ret) must_check;
 /* The same for `unreplicated_records`. */
 struct record_count unreplicated_from_json(const json_t *o);
+/* Every member is optional. -EBADMSG if one is invalid. */
+int loss_report_from_json(const json_t *o, struct loss_report *ret) must_check;

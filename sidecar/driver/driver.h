@@ -10,7 +10,7 @@
 
 #include "base/stop_intent.h"
 #include "stop/host_stop_core.h"
-#include "core/wait_core.h"
+#include "stop/wait_core.h"
 #include "io/http_client.h"
 
 #define ENDPOINT_SIZE     320
@@ -48,7 +48,7 @@ enum driver_op {
         DRIVER_CATCH_UP,
         /* The reply to these three is {"broker", "leaders", "pending", "demotions"}. Poll while it is
            pending. */
-        DRIVER_DEMOTE, /* `ask` gives the reason and the requester, and in `lease_ms` the duration, or 0 */
+        DRIVER_DEMOTE, /* `ask` gives the reason and the requester, and as its lease the duration, or 0 */
         DRIVER_DEMOTE_UNDO,
         DRIVER_DEMOTE_POLL,
         DRIVER_WATCH, /* with DRIVER_NEEDS_UPKEEP: notice a cluster shutdown. It is cheap, and replies as
@@ -83,6 +83,7 @@ struct driver_request {
         int32_t broker;                 /* -1: the local broker, or all brokers */
         const struct stop_request *ask; /* required for DRIVER_DRAIN_START; with a poll it renews the lease,
                                            and with a check it times the exits */
+        struct stop_attempt attempt;    /* with `ask` */
         int64_t budget_ms;              /* DRIVER_CHECK: the time available for the drain; 0: not stated */
         bool whole_rack; /* DRIVER_CHECK: the broker's rack would stop; if understood, the reply names it */
         bool leaving; /* DRIVER_DEMOTE: the broker is about to go away. DRIVER_DEMOTE_UNDO: end only that */

@@ -73,6 +73,27 @@ static bool read_document(const struct query *q, struct document *d, struct cont
         return true;
 }
 
+static enum drain_refusal refusal_of(int status)
+{
+        switch (status) {
+        case 400:
+                return REFUSAL_INVALID;
+        case 401:
+        case DRIVER_DENIED:
+                return REFUSAL_DENIED;
+        case DRIVER_UNKNOWN_BROKER:
+                return REFUSAL_UNKNOWN_NODE;
+        case DRIVER_BUSY:
+                return REFUSAL_BUSY;
+        case DRIVER_ENDED:
+                return REFUSAL_STALE;
+        case DRIVER_WAIT:
+                return REFUSAL_WAIT;
+        default:
+                return REFUSAL_UNAVAILABLE;
+        }
+}
+
 static void read_refusal(const struct refusal_doc *d, struct controller_result *r)
 {
         int status = r->http_status;
@@ -81,7 +102,7 @@ static void read_refusal(const struct refusal_doc *d, struct controller_result *
                 status == 400 || status == 401 || status == DRIVER_DENIED || status == DRIVER_UNSUPPORTED;
         r->unknown_broker = status == DRIVER_UNKNOWN_BROKER && strcmp(d->code, "unknown_broker") == 0;
         r->zookeeper_down = strcmp(d->code, "zookeeper_unavailable") == 0;
-        r->drain_ended = strcmp(d->code, "drain_ended") == 0;
+        r->refusal = strcmp(d->code, "drain_ended") == 0 ? REFUSAL_UNDONE : refusal_of(status);
         r->slot_held = strcmp(d->code, "slot_held") == 0;
         r->unsafe = strcmp(d->code, "unsafe") == 0;
         r->slot = &d->holder;
@@ -129,7 +150,10 @@ static void read_result(const struct query *q, struct document *d, char message[
 {
         const char *cause = json_get_text(r->json, "cause");
 
-        if (!read_document(q, d, r)) {
+        /* A response that garbles what is at risk must not pass for one that reports no risk. */
+        if (driver_op_is_drain(q->request.op) && r->json && loss_report_from_json(r->json, &r->losses) < 0)
+                r->error = -EBADMSG;
+        if (r->error < 0 || !read_document(q, d, r)) {
                 document_done(d);
                 document_parse_refusal(r->json, d);
                 if (r->error == 0 && is_success(r->http_status))

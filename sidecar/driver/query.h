@@ -32,6 +32,7 @@ struct controller_result {
         /* Of a drain operation, whether it has succeeded or not; zeroed if none was reported. */
         struct ruling ruling;
         struct queue_report queue;
+        struct loss_report losses;
 
         /* NULL unless the request succeeded. */
         struct document *doc;               /* document_move() keeps it beyond the callback */
@@ -39,8 +40,9 @@ struct controller_result {
         const struct broker_answer *broker; /* of DRIVER_OWN_STATUS */
 
         /* Error responses. */
+        enum drain_refusal refusal;
         bool rejected; /* for its form or its credentials, so waiting does not help */
-        bool unknown_broker, zookeeper_down, slot_held, unsafe, drain_ended;
+        bool unknown_broker, zookeeper_down, slot_held, unsafe;
         const struct slot_info *slot;
         const struct affected_topics *affected;  /* also of a drain; NULL if not reported */
         const struct blocked_partition *blocked; /* what an unsafe stop waits for */

@@ -279,7 +279,7 @@ static int find_local_broker(struct redpanda *p)
 
 static bool is_forced(const struct redpanda *p)
 {
-        return p->request->ask && p->request->ask->force;
+        return p->request->ask && p->request->ask->terms.force != FORCE_NONE;
 }
 
 /* Loads the cluster's state, and sets p->ruling and p->risk. */
@@ -302,7 +302,7 @@ static bool stops_dead_broker(const struct redpanda *p)
 {
         const struct stop_request *ask = p->request->ask;
 
-        return p->ruling.cause == CAUSE_OFFLINE && ask && ask->before_stop && !ask->renew_only;
+        return p->ruling.cause == CAUSE_OFFLINE && ask && ask->before_stop && !p->request->attempt.renew_only;
 }
 
 static int respond_drain(struct redpanda *p, const char *state, int32_t remaining, bool unsafe)

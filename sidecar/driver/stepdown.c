@@ -67,12 +67,12 @@ static void format_url(const struct driver_request *q, char url[URL_SIZE])
 
         if (routes[q->op].suffix)
                 (void)snprintf(id, sizeof(id), "%" PRId32 "%s", q->broker, routes[q->op].suffix);
-        if (q->op == DRIVER_DRAIN_START && q->ask->force && !q->ask->hurried) {
+        if (q->op == DRIVER_DRAIN_START && stop_terms_waive_safety(&q->ask->terms)) {
                 query = "?overrule=1&intent=";
-                text_copy(value, sizeof(value), stop_intent_name(q->ask->intent));
-        } else if (q->op == DRIVER_DRAIN_START && q->ask->intent != STOP_INTENT_STOP) {
+                text_copy(value, sizeof(value), stop_intent_name(q->ask->terms.intent));
+        } else if (q->op == DRIVER_DRAIN_START && q->ask->terms.intent != STOP_INTENT_STOP) {
                 query = "?intent=";
-                text_copy(value, sizeof(value), stop_intent_name(q->ask->intent));
+                text_copy(value, sizeof(value), stop_intent_name(q->ask->terms.intent));
         } else if (q->op == DRIVER_DRAIN_POLL && q->ask && q->ask->drain_id[0]) {
                 query = "?drain_id=";
                 /* Without the ID this poll renews no lease, but the next one does. */
@@ -95,7 +95,7 @@ static void format_url(const struct driver_request *q, char url[URL_SIZE])
         if (q->op == DRIVER_DRAIN_START && q->ask->proof.abandoned != 0)
                 (void)snprintf(abandoned, sizeof(abandoned), "%cabandoned_records=%" PRId64,
                                query[0] || host[0] ? '&' : '?', q->ask->proof.abandoned);
-        if (q->op == DRIVER_DRAIN_START && q->ask->may_decline)
+        if (q->op == DRIVER_DRAIN_START && !stop_deadline_forces(q->ask->terms.at_limit))
                 declines = query[0] || host[0] || abandoned[0] ? "&may_decline=1" : "?may_decline=1";
         (void)snprintf(url, URL_SIZE, "%s%s%s%s%s%s%s%s", q->endpoint, routes[q->op].prefix, id, query, value,
                        host, abandoned, declines);
@@ -107,13 +107,14 @@ char *api_format_ask(const struct stop_request *ask)
 
         o = json_pack("{s:I, s:s, s:s, s:s, s:I}", "epoch", (json_int_t)ask->epoch, "drain_id", ask->drain_id,
                       "reason", ask->reason, "requested_by", ask->requested_by, "deadline_ms",
-                      (json_int_t)(MAX(ask->deadline_ms, INT64_C(1)) +
-                                   (ask->may_decline ? STOP_WITHDRAWAL_MS : 0)));
-        if (o && ask->lease_ms > 0 && json_object_set_new(o, "lease_ms", json_integer(ask->lease_ms)) < 0)
+                      (json_int_t)(MAX(ask->terms.deadline_ms, INT64_C(1)) +
+                                   (stop_deadline_forces(ask->terms.at_limit) ? 0 : STOP_WITHDRAWAL_MS)));
+        if (o && ask->terms.lease_ms > 0 &&
+            json_object_set_new(o, "lease_ms", json_integer(ask->terms.lease_ms)) < 0)
                 return NULL;
         if (o && ask->replace && json_object_set_new(o, "replace", json_true()) < 0)
                 return NULL;
-        if (o && ask->force && json_object_set_new(o, "force", json_true()) < 0)
+        if (o && ask->terms.force != FORCE_NONE && json_object_set_new(o, "force", json_true()) < 0)
                 return NULL;
         if (o && ask->cluster_stop && json_object_set_new(o, "cluster_shutdown", json_true()) < 0)
                 return NULL;
@@ -127,7 +128,7 @@ static char *format_body(const struct driver_request *q)
         if (q->op == DRIVER_DRAIN_START)
                 return api_format_ask(q->ask);
         o = json_pack("{s:b, s:I, s:s, s:s}", "leaving", q->leaving, "duration_ms",
-                      (json_int_t)q->ask->lease_ms, "reason", q->ask->reason, "requested_by",
+                      (json_int_t)q->ask->terms.lease_ms, "reason", q->ask->reason, "requested_by",
                       q->ask->requested_by);
         return o ? json_dumps(o, JSON_COMPACT) : NULL;
 }

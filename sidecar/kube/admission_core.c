@@ -20,6 +20,11 @@ static bool only_observes(const struct admission *a)
         return a->policy.warn_only || a->review.dry_run || a->policy.follows;
 }
 
+static bool has_lasted(const struct admission *a, int64_t since_ms)
+{
+        return a->policy.now_ms - since_ms >= a->policy.limits->budgets.silent_ms;
+}
+
 static struct pod_wait *wait_of(const struct admission *a)
 {
         return a->pod_json ? waits_find(a->policy.waits, a->pod.uid) : NULL;
@@ -101,7 +106,7 @@ enum admission_action admission_on_gate(struct admission *a, const json_t *list)
 static bool shares_drain(const struct admission *a)
 {
         const struct pod_wait *wait = wait_of(a);
-        bool drain_is_new = !wait || !wait_has_lasted(a->policy.limits, wait->since_ms, a->policy.now_ms);
+        bool drain_is_new = !wait || !has_lasted(a, wait->since_ms);
 
         return drain_is_new || waits_drain_node(a->policy.waits, a->pod.node, a->pod.uid, a->policy.now_ms);
 }
@@ -589,12 +594,16 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
                                          : admission_on_cluster(a, &r->doc->cluster);
 }
 
-void admission_describe_exits(const struct admission *a, struct stop_request *ask)
+struct stop_request admission_request(const struct admission *a, int64_t lease_ms, struct stop_attempt *ret)
 {
         const struct pod_wait *wait = wait_of(a);
+        /* No client renews the slot while the pod terminates. */
+        const struct stop_options given = {.lease_ms = lease_ms + a->pod.grace_ms,
+                                           .intent = STOP_INTENT_RESTART};
 
-        ask->is_stalled = wait && wait_has_lasted(a->policy.limits, wait->progress_ms, a->policy.now_ms);
-        ask->only_dead = a->policy.limits->exits == WAIT_EXITS_DEAD;
+        *ret = (struct stop_attempt){.is_stalled = wait && has_lasted(a, wait->progress_ms),
+                                     .only_dead = a->policy.limits->exits == WAIT_EXITS_DEAD};
+        return stop_plan(BY_EVICTION, &given, a->policy.limits);
 }
 
 /* The gate's own judgement finds another pod of that name, or none, or one that no longer runs. */

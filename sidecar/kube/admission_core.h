@@ -129,8 +129,8 @@ enum admission_action admission_on_timeout(struct admission *a, bool has_failed,
 /* Rejects it for a passing reason that says nothing about the cluster. */
 enum admission_action admission_defer(struct admission *a, const char *why);
 
-/* Sets the members of a request to Kafka that concern the exits. */
-void admission_describe_exits(const struct admission *a, struct stop_request *ask);
+/* The request for the drain of the pod's node. @lease_ms: gate.lease. */
+struct stop_request admission_request(const struct admission *a, int64_t lease_ms, struct stop_attempt *ret);
 /* Updates the policy's waits after ADMISSION_ANSWER. */
 void admission_remember(const struct admission *a);
 void admission_verdict(const struct admission *a, struct gate_verdict *ret);

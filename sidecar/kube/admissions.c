@@ -104,7 +104,7 @@ static bool note(struct admissions *s, struct evidence *silence, bool responded)
         int64_t now_ms = clock_mono_ms();
 
         evidence_note(silence, !responded, now_ms);
-        return evidence_has_lasted(silence, wait_no_controller_ms(&s->config->limits), now_ms) &&
+        return evidence_has_lasted(silence, s->config->limits.budgets.no_controller_ms, now_ms) &&
                (s->config->gate_failure_policy == GATE_FAILURE_IGNORE || !sidecar_is_gate(s->config));
 }
 
@@ -250,23 +250,17 @@ static int ask_cluster(struct request *q, enum driver_op op)
         const struct sidecar_config *c = q->set->config;
         const struct admission *a = core_of(q);
         char reason[DRAIN_TEXT_MAX];
-        struct stop_request ask = {
-                .epoch = DRAIN_UNKNOWN,
-                .deadline_ms = wait_eviction_ms(&c->limits, a->policy.statefulset != NULL),
-                /* No client renews the slot while the pod terminates. */
-                .lease_ms = c->gate_lease_ms + a->pod.grace_ms,
-                .intent = STOP_INTENT_RESTART,
-                .before_stop = true,
-        };
+        struct stop_attempt attempt;
+        struct stop_request ask = admission_request(a, c->gate_lease_ms, &attempt);
         const struct driver_request request = {.op = op,
                                                .broker = a->node,
                                                .host = a->host,
+                                               .attempt = attempt,
                                                .ask = op == DRIVER_CHECK && !a->policy.follows ? NULL : &ask};
         const struct query_policy policy = {
                 .rejection_is_final = true,
                 .last_start_ms = a->policy.statefulset ? q->core.policy.began_ms + WALK_MS : 0};
 
-        admission_describe_exits(a, &ask);
         if (q->action == ADMISSION_RENEW)
                 text_copy(ask.drain_id, sizeof(ask.drain_id), a->previous);
         else if (a->pod_json)

@@ -8,7 +8,7 @@
 
 #include "base/json_get.h"
 #include "base/text.h"
-#include "core/drain_evidence_core.h"
+#include "stop/drain_evidence_core.h"
 #include "base/parse.h"
 #include "driver/check_facts_core.h"
 

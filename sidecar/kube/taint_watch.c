@@ -72,7 +72,7 @@ static void check_sent(struct taint_watch *w, int r)
 
 static void request(struct taint_watch *w, enum driver_op op, query_fn fn)
 {
-        struct stop_request ask = {.lease_ms = TAINT_LEASE_MS};
+        struct stop_request ask = {.terms.lease_ms = TAINT_LEASE_MS};
         const struct driver_request q = {.op = op,
                                          .broker = op == DRIVER_CLUSTER ? -1 : w->broker,
                                          .ask = &ask,

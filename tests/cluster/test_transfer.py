@@ -5,12 +5,14 @@ Broker 2 is the successor. Its disk hangs for one topic, so it lags while it kee
 
 import json
 import signal
+import time
 import unittest
 
 import cluster as c
 import kafka_wire as k
 from harness import PATIENT, DrainCase
 from kafka_link import Link
+from rigs.eviction_gate import Gate
 from zk_client import ZooKeeperClient
 
 RECORDS = 5
@@ -191,6 +193,32 @@ class LaggingSuccessor(SuccessorCase):
         result = self.cluster.client("drain", LEADER, "--wait", "--restart", "--before-stop", "--deadline", "8s",
                                      "--socket", "", "--endpoints", self.cluster.endpoints(), timeout=120)
         self.assertEqual((result.returncode, self.leader()), (75, LEADER), result.stdout + result.stderr)
+
+    def test_the_deadline_of_a_roll_forces_nothing(self):
+        self.create()
+        self.write_ahead_of_successor()
+        result = self.cluster.client("roll", "--endpoints", self.cluster.endpoints(), "--brokers", LEADER, "--deadline",
+                                     "8s", "--state", self.dir / "late-roll.json", "--host-command", "sh -c",
+                                     "--restart", "false", timeout=120)
+        self.assertIn("could not transfer its leadership", result.stdout)
+        self.assertEqual((result.returncode, self.leader()), (80, LEADER), result.stdout + result.stderr)
+        self.assertNotEqual(self.drain_status(LEADER)["state"], "draining")
+        self.start_drain()
+        self.assert_handed_over()
+
+    def test_the_deadline_of_an_eviction_forces_nothing(self):
+        self.create()
+        self.write_ahead_of_successor()
+        gate = Gate(self, self.cluster[BYSTANDER], {"drain.deadline": "1s"})
+        self.addCleanup(self.undo, LEADER)
+        c.wait_for("the eviction begins a drain", lambda: not gate.allows(LEADER) and self.holder())
+        self.wait_until_move_waits()
+        # A forced move would follow within a second or two.
+        deadline_ms = self.drain_status(LEADER)["deadline_ms"]
+        c.wait_for("the deadline is long past", lambda: time.time() * 1000 > deadline_ms + 5000)
+        self.assertEqual(self.leader(), LEADER)
+        self.assert_handed_over()
+        c.wait_for("the eviction is allowed", lambda: gate.allows(LEADER))
 
     @staticmethod
     def slot_with_forced_move(zk):

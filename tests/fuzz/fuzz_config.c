@@ -53,13 +53,13 @@ static void check_broker(const char *path)
 static void check_sidecar(const char *path)
 {
         struct sidecar_config c = {0};
-        struct drain_params params;
+
         char *error = NULL;
 
         if (sidecar_config_load(path, NULL, &c, &error) < 0)
                 FUZZ_CHECK(error && error[0]);
         else
-                sidecar_config_params(&c, 0, &params);
+                FUZZ_CHECK(stop_plan(BY_SERVICE, &(struct stop_options){0}, &c.limits).terms.deadline_ms > 0);
         free(error);
         sidecar_config_done(&c);
 }

@@ -102,6 +102,6 @@ class Policy(Kafka):
     def test_a_second_line_for_the_policy_overrides_and_then_replaces_that_of_the_last_release(self):
         config = self.sidecar_config(1)
         installed = config.read_text().replace("broker.kind: kafka\n", "broker.kind: kafka\ndeadline.policy: block\n")
-        config.write_text(installed + "deadline.policy: hold\n")
+        config.write_text(installed + "deadline.policy: proceed\n")
         self.cluster.exec(1, "stepdown-sidecar", "--check-config")
-        self.assertEqual(self.protect(), ["hold"])
+        self.assertEqual(self.protect(), ["proceed"])

@@ -68,7 +68,7 @@ COVERAGE = {
         unit("zk/session-file fuzz/ticket") + cluster("crash") + jobs("systemd", "crash"),
     "broker/*roster*": cluster("placement"),
     "broker/*shutdown_copy* broker/replica/last_records*": cluster("records_at_risk"),
-    "broker/stop/outcome* broker/server/handover* sidecar/core/drain_evidence*":
+    "broker/stop/outcome* broker/server/handover* sidecar/stop/drain_evidence*":
         cluster("stop_outcome records_at_risk"),
     "broker/controller/model/standing* broker/controller/model/conditions* broker/stop/proof*":
         cluster("needed_replica records_at_risk"),
@@ -95,8 +95,8 @@ COVERAGE = {
     "sidecar/*/own_* sidecar/host/activity.* sidecar/*/known_brokers.c sidecar/*/lag.c":
         jobs("kafka-all", "witnesses"),
     "sidecar/driver/kafka/*": ["kafka", "sim", *unit("sidecar/kafka_* sidecar/slot_record fuzz/kafka_driver")],
-    "sidecar/core/* broker/stop/* tests/scenarios/*": ["sim", *unit("scenarios/*")],
-    "sidecar/kube/* sidecar/core/* sidecar/doctor/* sidecar/driver/[!k]* sidecar/cli/drain/*": CONTRACT,
+    "sidecar/stop/* broker/stop/* tests/scenarios/*": ["sim", *unit("scenarios/*")],
+    "sidecar/kube/* sidecar/stop/* sidecar/doctor/* sidecar/driver/[!k]* sidecar/cli/drain/*": CONTRACT,
     "sidecar/cli/roll/roll_check* broker/*/stop_check_core* broker/http/status*": CONTRACT,
     "tests/*/driver_c* tests/support/clients/entry_points.py tests/support/released_members*": CONTRACT,
     "sidecar/driver/[!k]*": unit("sidecar/* cli/drain* fuzz/admin_answer") + cluster("drain_output driver_contract"),
@@ -159,7 +159,7 @@ COVERAGE = {
     "tests/demo/*": ["demos", "end-to-end-rest/systemd-test_demo"],
     "docs/operating/restart.md docs/operating/stop-runbooks.md docs/operating/maintenance.md docs/reference/causes.md":
         ["end-to-end-rest/systemd-test_waiting"],
-    "sidecar/core/wait* sidecar/core/request* sidecar/cli/drain/drain_session*": jobs("systemd", "waiting"),
+    "sidecar/stop/wait* sidecar/stop/request* sidecar/cli/drain/drain_session*": jobs("systemd", "waiting"),
     "docs/operating/zookeeper.md": ["end-to-end-rest/cluster-test_zookeeper_tls"],
     "docs/man/*": unit("cli/reference"),
     "docs/operating/* docs/reference/kafka-sidecar.md": jobs("systemd", "installed") + jobs("kubernetes", "manifests"),

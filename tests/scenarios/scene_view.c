@@ -77,12 +77,13 @@ bool scene_view_apply(const char *word)
         return true;
 }
 
-void scene_view_add_exits(const struct stop_request *ask, struct wait_budgets budgets, bool is_gate,
-                          int64_t now_ms, struct stop_facts *facts)
+void scene_view_add_exits(const struct stop_request *ask, const struct stop_attempt *attempt,
+                          struct wait_budgets budgets, bool is_gate, int64_t now_ms, struct stop_facts *facts)
 {
         struct step *s = &driver.step;
 
         driver.ask = *ask;
+        driver.attempt = *attempt;
         driver.request = (struct driver_request){.op = DRIVER_DRAIN_START, .broker = OWN, .ask = &driver.ask};
         driver.memory.budgets = budgets;
         driver.memory.is_gate = is_gate;

@@ -11,5 +11,6 @@ void scene_view_heal(void);
 /* Applies one word of a `cluster` line. Returns false if it does not describe the view. */
 bool scene_view_apply(const char *word);
 /* Lets the driver observe the cluster, and adds the causes of its exits to @facts. */
-void scene_view_add_exits(const struct stop_request *ask, struct wait_budgets budgets, bool is_gate,
-                          int64_t now_ms, struct stop_facts *facts);
+void scene_view_add_exits(const struct stop_request *ask, const struct stop_attempt *attempt,
+                          struct wait_budgets budgets, bool is_gate, int64_t now_ms,
+                          struct stop_facts *facts);

@@ -11,7 +11,7 @@
 #include "stop/ruling_json.h"
 #include "drain/sidecar_config.h"
 #include "../sim/fake_gate.h"
-#include "../sim/hook_outcome.h"
+#include "../sim/client.h"
 #include "scene_view.h"
 
 #define TOLERANCE_MS 6000 /* one retry after the longest backoff */
@@ -23,9 +23,8 @@
 static struct scene {
         char settings[SETTINGS][128];
         int n_settings;
-        int64_t now_ms, wake_ms;
-        struct drain core;
-        struct stop_request request;
+        int64_t now_ms;
+        struct sim_client client;
         bool holds_slot, has_place;
 
         struct stop_facts facts;
@@ -45,7 +44,8 @@ static int line_number;
         do {                                                                                                 \
                 if (!(condition))                                                                            \
                         fail_msg("%s:%d: %s; at %lld s the drain is %s", file, line_number, (what),          \
-                                 (long long)(scene.now_ms / 1000), drain_phase_name(scene.core.state));      \
+                                 (long long)(scene.now_ms / 1000),                                           \
+                                 drain_phase_name(scene.client.core.state));                                 \
         } while (0)
 
 static bool is(const char *word, const char *text)
@@ -55,36 +55,39 @@ static bool is(const char *word, const char *text)
 
 /* --- the cluster --- */
 
-static struct drain_event respond_to(int32_t node, const struct stop_request *ask)
+static struct drain_event respond_to(int32_t node, const struct stop_request *ask,
+                                     const struct stop_attempt *attempt)
 {
+        bool is_forced = ask->terms.force == FORCE_BY_OPERATOR;
         struct stop_facts facts = scene.facts;
-        struct drain_event ev = {.type = DRAIN_EV_CONTROLLER_REFUSAL, .endpoint = -1, .http_status = 403};
+        struct drain_event ev = {
+                .type = DRAIN_EV_CONTROLLER_REFUSAL, .endpoint = -1, .refusal = REFUSAL_DENIED};
 
         (void)node;
         if (scene.unreachable)
                 return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED, .endpoint = -1};
         if (scene.denies)
                 return ev;
-        scene_view_add_exits(ask, scene.gate.limits.budgets, scene.is_evicting, scene.now_ms, &facts);
-        ev.ruling = stop_ruling(&facts, (struct stop_policy){.forced = scene.request.force,
-                                                             .ignores_holders = scene.request.force});
+        scene_view_add_exits(ask, attempt, scene.gate.limits.budgets, scene.is_evicting, scene.now_ms,
+                             &facts);
+        ev.ruling =
+                stop_ruling(&facts, (struct stop_policy){.forced = is_forced, .ignores_holders = is_forced});
         ev.queue = (struct queue_report){.known = true, .all_stopping = scene.all_stopping};
         ev.ahead.turn = scene.queue_moves ? 1 + scene.now_ms / TURN_MS : 0;
         ev.controller.generation = ev.controller.epoch = DRAIN_UNKNOWN;
         ev.controller.rf1_led = facts.cure[CAUSE_SINGLE_REPLICA] != STOP_WAIT_NOTHING;
-        if (scene.core.call == DRAIN_CALL_DELETE) {
+        if (scene.client.core.call == DRAIN_CALL_DELETE) {
                 scene.holds_slot = scene.has_place = false;
                 ev.type = DRAIN_EV_CONTROLLER_ANSWER;
-        } else if (scene.core.call == DRAIN_CALL_LOOK) {
+        } else if (scene.client.core.call == DRAIN_CALL_LOOK) {
                 ev.type = DRAIN_EV_CONTROLLER_ANSWER;
         } else if (ev.ruling.decision == RULING_WAIT) {
                 scene.has_place = true;
-                ev.http_status = 429;
+                ev.refusal = REFUSAL_WAIT;
         } else if (ev.ruling.cause == CAUSE_OFFLINE) {
-                ev.http_status = 404;
+                ev.refusal = REFUSAL_UNKNOWN_NODE;
         } else if (ev.ruling.decision == RULING_GO) {
                 scene.holds_slot = true;
-                ev.http_status = 200;
                 ev.controller.ours = ev.ruling.cause != CAUSE_SLOTLESS_TURN;
                 ev.type = DRAIN_EV_CONTROLLER_ANSWER;
                 ev.controller.state = ev.ruling.cause == CAUSE_CLUSTER_SHUTDOWN ? CONTROLLER_CLUSTER_STOP
@@ -93,16 +96,15 @@ static struct drain_event respond_to(int32_t node, const struct stop_request *as
         return ev;
 }
 
-static struct drain_event cluster_response(void)
+static struct drain_event cluster_response(struct sim_client *c, const struct stop_request *ask,
+                                           const struct stop_attempt *attempt)
 {
-        struct stop_request ask = scene.request;
-
-        wait_describe_exits(&scene.core, scene.now_ms, &ask);
-        return respond_to(1, &ask);
+        return respond_to(c->id, ask, attempt);
 }
 
-static struct drain_event broker_response(void)
+static struct drain_event broker_response(struct sim_client *c)
 {
+        (void)c;
         if (scene.probe.contact != CONTACT_RESPONDS || scene.probe.is_outside)
                 return (struct drain_event){.type = DRAIN_EV_BROKER_FAILED, .probe = scene.probe};
         return (struct drain_event){
@@ -191,58 +193,39 @@ static void evict(void)
         scene.admitted = fake_gate_evict(&scene.gate, 1, scene.now_ms);
         scene.admitted_ms = scene.now_ms;
         scene.is_evicting = !scene.admitted.is_allowed;
-        scene.wake_ms = scene.now_ms + EVICT_MS;
+        scene.client.wake_ms = scene.now_ms + EVICT_MS;
 }
 
 /* --- the stop --- */
 
-static void feed(struct drain_event ev)
-{
-        struct drain_effects fx;
-
-        for (;;) {
-                hook_add_proof(&ev, true);
-                drain_handle(&scene.core, &ev, scene.now_ms, &fx);
-                if (scene.core.broker_asked)
-                        ev = broker_response();
-                else if (scene.core.call != DRAIN_CALL_NONE)
-                        ev = cluster_response();
-                else
-                        break;
-        }
-        scene.wake_ms = fx.wake_ms;
-}
-
 static void run_until(int64_t until_ms)
 {
-        while ((scene.is_evicting || drain_phase_is_active(scene.core.state)) && scene.wake_ms <= until_ms) {
-                scene.now_ms = MAX(scene.now_ms, scene.wake_ms);
+        while ((scene.is_evicting || drain_phase_is_active(scene.client.core.state)) &&
+               scene.client.wake_ms <= until_ms) {
+                scene.now_ms = MAX(scene.now_ms, scene.client.wake_ms);
                 if (scene.is_evicting)
                         evict();
                 else
-                        feed((struct drain_event){.type = DRAIN_EV_TICK});
+                        client_tick(&scene.client, scene.now_ms);
         }
         scene.now_ms = MAX(scene.now_ms, until_ms);
 }
 
 static const struct action {
         const char *name;
-        enum wait_bound bound;
-        struct stop_request request;
+        enum stop_caller caller;
+        struct stop_options given;
+        int64_t main_pid;
 } callers[] = {
-        {"restart", BOUND_NONE, {.before_stop = true, .local_stop = true, .intent = STOP_INTENT_RESTART}},
-        {"reboot", BOUND_PLATFORM, {.before_stop = true, .local_stop = true, .intent = STOP_INTENT_RESTART}},
-        {"prestop", BOUND_PLATFORM, {.before_stop = true, .local_stop = true}},
-        {"stop", BOUND_NONE, {.before_stop = true, .local_stop = true}},
-        {"poweroff", BOUND_POWEROFF, {.before_stop = true, .local_stop = true, .intent = STOP_INTENT_STOP}},
-        {"restart_within_5min",
-         BOUND_NONE,
-         {.before_stop = true, .intent = STOP_INTENT_RESTART, .deadline_ms = 300000}},
-        {"watched_restart",
-         BOUND_NONE,
-         {.before_stop = true, .local_stop = true, .intent = STOP_INTENT_RESTART, .main_pid = 1}},
-        {"evict", BOUND_NONE, {.before_stop = true}},
-        {"force", BOUND_NONE, {.force = true, .replace = true}},
+        {"restart", BY_SERVICE, {.intent = STOP_INTENT_RESTART}, 0},
+        {"reboot", BY_REBOOT, {.intent = STOP_INTENT_RESTART}, 0},
+        {"prestop", BY_PRESTOP, {0}, 0},
+        {"stop", BY_SERVICE, {0}, 0},
+        {"poweroff", BY_POWEROFF, {.intent = STOP_INTENT_STOP}, 0},
+        {"restart_within_5min", BY_TURN, {.intent = STOP_INTENT_RESTART, .deadline_ms = 300000}, 0},
+        {"watched_restart", BY_SERVICE, {.intent = STOP_INTENT_RESTART}, 1},
+        {"evict", BY_EVICTION, {0}, 0},
+        {"force", BY_OPERATOR, {.force = FORCE_BY_OPERATOR}, 0},
 };
 
 static void request(const char *name)
@@ -251,7 +234,7 @@ static void request(const char *name)
         const char *overrides[SETTINGS + 1] = {0};
         const struct action *caller = callers;
         struct stop_request next;
-        struct drain_params p;
+        bool joins = drain_phase_is_active(scene.client.core.state);
 
         while (caller < callers + ARRAY_SIZE(callers) - 1 && !is(name, caller->name))
                 caller++;
@@ -265,22 +248,14 @@ static void request(const char *name)
                 evict();
                 return;
         }
-        next = caller->request;
-        next.keeps_disk = next.intent == STOP_INTENT_RESTART;
-        wait_set_terms(&config.limits, config.deadline_policy, caller->bound, &next);
-        if (drain_phase_is_active(scene.core.state))
-                stop_request_merge(&scene.request, &next);
-        else
-                scene.request = next;
-        sidecar_config_params(&config, scene.request.deadline_ms, &p);
-        wait_apply_request(&scene.request, 0, &p);
-        if (drain_phase_is_active(scene.core.state)) {
-                wait_join(&scene.core, &p, next.local_stop, scene.now_ms);
-                feed((struct drain_event){.type = DRAIN_EV_TICK});
-                return;
-        }
-        drain_init(&scene.core, &p, 1);
-        feed((struct drain_event){.type = DRAIN_EV_START, .epoch = DRAIN_UNKNOWN});
+        next = stop_plan(caller->caller, &caller->given, &config.limits);
+        next.main_pid = caller->main_pid;
+        next.replace = next.terms.force == FORCE_BY_OPERATOR;
+        next.keeps_disk = next.terms.intent == STOP_INTENT_RESTART;
+        scene.client.settings = sidecar_config_settings(&config);
+        client_request(&scene.client, &next, scene.now_ms);
+        if (joins)
+                client_tick(&scene.client, scene.now_ms);
 }
 
 /* --- the file --- */
@@ -295,7 +270,7 @@ static void expect_go(int64_t ended_ms, enum stop_gap gap, enum wait_exit exit, 
 
 static void expect(int64_t at_ms, char *const words[])
 {
-        const struct drain *d = &scene.core;
+        const struct drain *d = &scene.client.core;
         const char *outcome = words[0];
 
         run_until(is(outcome, "wait") ? at_ms : at_ms + TOLERANCE_MS);
@@ -319,6 +294,8 @@ static void expect(int64_t at_ms, char *const words[])
 
 static void run_line(char *line)
 {
+        static const struct sim_cluster cluster = {.respond = cluster_response,
+                                                   .query_broker = broker_response};
         static char none[] = "";
         char *words[WORDS + 1], *rest;
         int64_t at_ms = 0;
@@ -329,7 +306,8 @@ static void run_line(char *line)
         if (!words[0][0] || words[0][0] == '#')
                 return;
         if (is(words[0], "scenario")) {
-                scene = (struct scene){.probe.contact = CONTACT_RESPONDS};
+                scene = (struct scene){.probe.contact = CONTACT_RESPONDS,
+                                       .client = {.cluster = &cluster, .id = 1, .is_kafka = true}};
                 fake_gate_restart();
                 scene_view_begin();
                 return;

@@ -85,16 +85,18 @@ static enum admission_action read_cluster(const struct fake_gate *g, struct admi
 
 static enum admission_action drain(const struct fake_gate *g, struct admission *a)
 {
-        struct stop_request ask = {
-                .deadline_ms = g->limits.stop_timeout_ms, .intent = STOP_INTENT_RESTART, .before_stop = true};
+        static const int statuses[N_DRAIN_REFUSALS] = {[REFUSAL_DENIED] = DRIVER_DENIED,
+                                                       [REFUSAL_UNKNOWN_NODE] = DRIVER_UNKNOWN_BROKER,
+                                                       [REFUSAL_WAIT] = DRIVER_WAIT};
+        struct stop_attempt attempt;
+        const struct stop_request ask = admission_request(a, 0, &attempt);
         struct controller_result result = {.message = "", .slot = &(struct slot_info){0}};
         struct drain_answer answer = {0};
         struct drain_event ev;
 
-        admission_describe_exits(a, &ask);
-        ev = g->drain(a->node, &ask);
+        ev = g->drain(a->node, &ask, &attempt);
         result.error = ev.type == DRAIN_EV_CONTROLLER_FAILED ? -EIO : 0;
-        result.http_status = ev.http_status;
+        result.http_status = ev.type == DRAIN_EV_CONTROLLER_ANSWER ? DRIVER_OK : statuses[ev.refusal];
         result.ruling = ev.ruling;
         a->ahead = ev.ahead;
         if (ev.type == DRAIN_EV_CONTROLLER_ANSWER) {

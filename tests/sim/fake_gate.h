@@ -22,7 +22,8 @@ struct fake_gate {
         struct wait_limits limits;
         /* Requests the drain, and returns the response in the form in which a stop hook gets it. `ours` says
          * that the drain holds the slot. */
-        struct drain_event (*drain)(int32_t id, const struct stop_request *ask);
+        struct drain_event (*drain)(int32_t id, const struct stop_request *ask,
+                                    const struct stop_attempt *attempt);
 
         int64_t claimed_turn;
 };

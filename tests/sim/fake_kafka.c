@@ -257,6 +257,7 @@ void fake_begin(const struct fake_kafka *k, struct fake_client *c)
         c->view.controller_available = false;
         c->view.controller_ms = 0;
         c->slot.demoted.brokers.n = c->slot.demoted.n_originals = 0;
+        c->request.attempt = c->request.ask ? c->attempt : (struct stop_attempt){0};
         c->step = (struct step){.request = &c->request,
                                 .client = &c->memory,
                                 .broker = c->request.broker,
@@ -370,7 +371,7 @@ static void assess(const struct fake_kafka *k, struct fake_client *c)
                         node_responds(&c->view.nodes[id - 1]) ? k->now.nodes[id].min_isr : 0;
         if (!k->now.nodes[c->step.broker].up)
                 c->view.nodes[c->step.broker - 1].contact = CONTACT_UNKNOWN;
-        c->step.may_elect_others = c->ask.is_stalled && may_elect_others(k, c);
+        c->step.may_elect_others = c->request.attempt.is_stalled && may_elect_others(k, c);
         c->step.own.leaders =
                 node_responds(&c->view.nodes[c->step.broker - 1]) ? fake_leaders(k, c->step.broker) : 0;
 }
@@ -568,7 +569,7 @@ static void describe_wait(const struct step *s, struct drain_event *ev)
         const struct slot_drain *h = step_rival(s, s->broker) ?: slot_holder(s->slot);
         bool is_unsafe = !stop_cause_is_slot(ev->ruling.cause);
 
-        ev->http_status = DRIVER_WAIT;
+        ev->refusal = REFUSAL_WAIT;
         ev->ahead.left[PROGRESS_UNSAFE] = is_unsafe && s->judged ? s->check->sum.gate : 0;
         if (h) {
                 const struct return_progress back = step_return_of(s, h);
@@ -595,17 +596,16 @@ struct drain_event fake_event_of(const struct step *s)
         switch (s->reply.kind) {
         case REPLY_STATE:
                 ev.type = DRAIN_EV_CONTROLLER_ANSWER;
-                ev.http_status = DRIVER_OK;
                 ev.controller.state = states[s->reply.state];
                 break;
         case REPLY_WAIT:
                 describe_wait(s, &ev);
                 break;
         case REPLY_REJECT:
-                ev.http_status = DRIVER_DENIED;
+                ev.refusal = REFUSAL_DENIED;
                 break;
         case REPLY_UNKNOWN_NODE:
-                ev.http_status = 404;
+                ev.refusal = REFUSAL_UNKNOWN_NODE;
                 return ev;
         default:
                 return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED};

@@ -58,6 +58,7 @@ struct fake_client {
         struct step_client memory;
         struct driver_request request;
         struct stop_request ask;
+        struct stop_attempt attempt; /* fake_begin() adds it to a request that has `ask` */
         struct step step;
 
         struct slot_state slot;

@@ -23,7 +23,7 @@
  * `stepdown check`, the policies for single replicas or Redpanda are not simulated. */
 #pragma once
 
-#include "core/wait_core.h"
+#include "client.h"
 #include "base/stop_intent.h"
 #include "fake_state.h"
 
@@ -33,7 +33,7 @@
 /* The fleet's settings. */
 #define DEADLINE_MS      (120 * SECOND)
 #define PLATFORM_MS      (240 * SECOND)
-#define HURRY_MS         (15 * SECOND)
+#define HURRY_MS         (15 * SECOND) /* as the plan derives it */
 #define LEASE_MS         (300 * SECOND)
 #define SESSION_MS       (12 * SECOND)
 #define SILENT_MS        (30 * SECOND)
@@ -68,7 +68,7 @@ struct stop {
         int64_t began_ms, forced_ms, wake_ms;
         int64_t drain_ms; /* when a Stepdown controller began its drain; 0: none has */
         char id[16];
-        struct drain core;
+        struct sim_client client;
         /* The judge's notes. */
         bool has_waited;             /* for replicas */
         int64_t heard_ms;            /* when a request could first be recorded; or NEVER */
@@ -95,9 +95,10 @@ struct member {
 
 struct request {
         enum drain_call call;
-        bool force, hurried, replace, queues;
+        const struct stop_request *ask;
+        const struct stop_attempt *attempt;
+        bool force;
         bool predicts; /* run a check first */
-        int64_t left_ms;
 };
 
 struct backend {

@@ -1,31 +1,28 @@
-/* A stop hook: feeds the real drain state machine as sidecar/drain/drain_run.c does. */
+/* A stop hook of the fleet: its configuration, and what its client sees. */
 #include <stdio.h>
+#include <string.h>
 
 #include "stop/ruling_json.h"
 #include "fleet.h"
-#include "hook_outcome.h"
 
-static struct drain_params params_of(const struct stop *s)
+static struct stop_settings settings_of(const struct stop *s)
 {
-        return (struct drain_params){.deadline_ms = DEADLINE_MS,
-                                     .hard_limit_ms = PLATFORM_MS,
-                                     .no_controller_ms = NO_CONTROLLER_MS,
-                                     .broker_silent_ms = SILENT_MS,
-                                     .settle_ms = 5 * SECOND,
-                                     .undo_ms = 5 * SECOND,
-                                     .poll_ms = POLL_MS,
-                                     .backoff_min_ms = POLL_MS,
-                                     .backoff_max_ms = 4 * POLL_MS,
-                                     .force_ms = HURRY_MS,
-                                     .policy = s->limit == LIMIT_BLOCK ? DRAIN_BLOCK : DRAIN_PROCEED,
-                                     .terms = {.elastic = s->limit != LIMIT_FIXED,
-                                               .unlimited = s->limit >= LIMIT_ELASTIC,
-                                               .blocks = s->limit == LIMIT_BLOCK},
-                                     .unsafe = fleet.policy_forces ? DRAIN_UNSAFE_FORCE : DRAIN_UNSAFE_WAIT,
-                                     .local = true,
-                                     .stops_anyway = true,
-                                     .restarts = s->intent == STOP_INTENT_RESTART,
-                                     .overruled = s->forced || s->declares};
+        return (struct stop_settings){
+                .limits = {.deadline_ms = DEADLINE_MS,
+                           .stop_timeout_ms = PLATFORM_MS,
+                           .deadline_is_set = s->limit == LIMIT_FIXED,
+                           .budgets = {NO_CONTROLLER_MS, SILENT_MS},
+                           .deadline_policy = s->limit == LIMIT_BLOCK ? DEADLINE_BLOCK : DEADLINE_PROCEED,
+                           .unsafe_policy = fleet.policy_forces ? UNSAFE_FORCE : UNSAFE_WAIT},
+                .pace = {.settle_ms = 5 * SECOND,
+                         .poll_ms = POLL_MS,
+                         .backoff_min_ms = POLL_MS,
+                         .backoff_max_ms = 4 * POLL_MS}};
+}
+
+static struct member *member_of(struct sim_client *c)
+{
+        return container_of(c, struct member, stop.client);
 }
 
 static struct node_probe probe_stopped(const struct member *m)
@@ -45,8 +42,9 @@ static struct node_probe probe_controller(const struct member *m)
                                    .is_outside = !fleet.has_controller || fleet.n_voters == 1};
 }
 
-static struct drain_event query_broker(const struct member *m)
+static struct drain_event query_broker(struct sim_client *c)
 {
+        const struct member *m = member_of(c);
         struct drain_event ev = {.type = DRAIN_EV_BROKER_FAILED};
 
         if (!m->node->broker)
@@ -77,34 +75,33 @@ static void add_backlog(struct progress *ahead)
         }
 }
 
-static struct drain_event query_cluster(struct member *m, enum drain_call call)
+static struct drain_event query_cluster(struct sim_client *c, const struct stop_request *ask,
+                                        const struct stop_attempt *attempt)
 {
+        struct member *m = member_of(c);
         const struct stop *s = &m->stop;
-        bool hurried = !s->forced && drain_must_force(&s->core, fleet.now_ms);
-        struct request q = {.call = call,
-                            .force = s->forced || hurried,
-                            .hurried = hurried && !fleet.policy_forces,
-                            .replace = s->forced && s->core.state == DRAIN_WAITING,
-                            .queues = drain_phase_is_waiting(s->core.state),
-                            .left_ms = drain_limit_ms(&s->core) - fleet.now_ms};
+        struct request q = {.call = c->core.call,
+                            .ask = ask,
+                            .attempt = attempt,
+                            .force = ask->terms.force != FORCE_NONE};
         struct drain_event ev;
 
         /* A check has no counterpart of force or of a declaration. */
-        q.predicts = !q.force && !s->declares && (!q.queues || fleet_below(fleet.n_nodes) == 0);
+        q.predicts = !q.force && !s->declares && (!attempt->queues || fleet_below(fleet.n_nodes) == 0);
         judge_request(m);
         ev = fleet.backend->respond(m, &q);
-        ev.endpoint = -1;
+
         ev.controller.ours = true;
         ev.controller.needed = ev.ruling.decision == RULING_WAIT && !s->forced;
-        if (ev.http_status == 429) {
+        if (ev.refusal == REFUSAL_WAIT) {
                 ev.ahead.left[PROGRESS_POSITION] = ev.queue.position;
                 if (fleet.pace == PACE_BACKLOG && fleet.has_controller)
                         add_backlog(&ev.ahead);
         }
-        if (fleet.trace &&
-            (ev.ruling.cause != s->core.ruling.cause || ev.queue.all_stopping != s->core.all_stopping))
-                printf("%5lld s: node %d receives %d, cause %s, position %d%s\n",
-                       (long long)(fleet.now_ms / SECOND), m->id, ev.http_status,
+        if (fleet.trace && (ev.ruling.cause != s->client.core.ruling.cause ||
+                            ev.queue.all_stopping != s->client.core.all_stopping))
+                printf("%5lld s: node %d receives refusal %d, cause %s, position %d%s\n",
+                       (long long)(fleet.now_ms / SECOND), m->id, (int)ev.refusal,
                        stop_cause_name(ev.ruling.cause) ?: "none", ev.queue.position,
                        ev.queue.all_stopping ? ", all stopping" : "");
         return ev;
@@ -112,7 +109,7 @@ static struct drain_event query_cluster(struct member *m, enum drain_call call)
 
 static void finish(struct member *m)
 {
-        const struct drain *d = &m->stop.core;
+        const struct drain *d = &m->stop.client.core;
         enum stop_gap gap = hook_outcome(d).gap;
 
         if (fleet.trace)
@@ -120,7 +117,7 @@ static void finish(struct member *m)
                        m->id, drain_phase_name(d->state), drain_why_name(d->why),
                        stop_gap_name(gap) ?: "none");
         /* The hook starts another drain. */
-        if (d->state == DRAIN_ABORTED && d->params.terms.blocks) {
+        if (d->state == DRAIN_ABORTED && d->request.terms.at_limit == LIMIT_NONE) {
                 m->stop.wake_ms = fleet.now_ms + SECOND;
                 return;
         }
@@ -128,38 +125,42 @@ static void finish(struct member *m)
         fleet_stop_node(m, (d->state == DRAIN_DRAINED || d->state == DRAIN_CLEARED) && gap < GAP_NO_SLOT);
 }
 
+static struct stop_request request_of(const struct stop *s)
+{
+        const struct stop_options given = {.intent = s->intent,
+                                           .force = s->forced ? FORCE_BY_OPERATOR : FORCE_NONE};
+        struct stop_request r = stop_plan(s->limit >= LIMIT_ELASTIC ? BY_SERVICE : BY_REBOOT, &given,
+                                          &s->client.settings.limits);
+
+        r.replace = s->forced;
+        r.cluster_stop = s->declares;
+        r.keeps_disk = s->intent == STOP_INTENT_RESTART;
+        memcpy(r.drain_id, s->id, sizeof(s->id));
+        return r;
+}
+
 void hook_wake(struct member *m)
 {
         static unsigned drains;
-        struct drain_event ev = {.type = DRAIN_EV_TICK, .epoch = DRAIN_UNKNOWN};
         struct stop *s = &m->stop;
-        struct drain_effects fx;
+        struct stop_request r;
 
-        if (!drain_phase_is_active(s->core.state)) {
+        if (drain_phase_is_active(s->client.core.state)) {
+                client_tick(&s->client, fleet.now_ms);
+        } else {
                 (void)snprintf(s->id, sizeof(s->id), "%u", ++drains);
-                ev.type = DRAIN_EV_START;
+                r = request_of(s);
+                client_request(&s->client, &r, fleet.now_ms);
         }
-        for (;;) {
-                ev.random = (uint32_t)fleet_below(INT32_MAX) * 2;
-                hook_add_proof(&ev, fleet.kafka);
-                drain_handle(&s->core, &ev, fleet.now_ms, &fx);
-                /* Either response of a round may arrive first. */
-                if (s->core.call != DRAIN_CALL_NONE && (!s->core.broker_asked || fleet_below(2) == 0))
-                        ev = query_cluster(m, s->core.call);
-                else if (s->core.broker_asked)
-                        ev = query_broker(m);
-                else
-                        break;
-        }
-        s->wake_ms = fx.wake_ms;
-        if (drain_phase_is_ended(s->core.state))
+        s->wake_ms = s->client.wake_ms;
+        if (drain_phase_is_ended(s->client.core.state))
                 finish(m);
 }
 
 void hook_begin(struct member *m)
 {
+        static const struct sim_cluster cluster = {query_cluster, query_broker, fleet_below};
         struct stop *s = &m->stop;
-        struct drain_params params;
 
         *s = (struct stop){.active = true,
                            .intent = m->intent,
@@ -168,8 +169,8 @@ void hook_begin(struct member *m)
                            .heard_ms = NEVER};
         s->began_ms = s->unsafe_ms = s->apart_ms = fleet.now_ms;
         m->told = s->intent == STOP_INTENT_STOP;
-        params = params_of(s);
-        drain_init(&s->core, &params, 1);
+        s->client = (struct sim_client){
+                .cluster = &cluster, .settings = settings_of(s), .id = m->id, .is_kafka = fleet.kafka};
         if (fleet.trace)
                 printf("%5lld s: node %d requests: %s, limit %d\n", (long long)(fleet.now_ms / SECOND), m->id,
                        stop_intent_name(s->intent), s->limit);
@@ -178,13 +179,16 @@ void hook_begin(struct member *m)
 void hook_force(struct member *m)
 {
         struct stop *s = &m->stop;
-        struct drain_params params;
+        struct stop_request r;
 
-        if (s->forced || !drain_phase_is_active(s->core.state))
+        if (s->forced || !drain_phase_is_active(s->client.core.state))
                 return;
         s->forced = true;
         s->forced_ms = fleet.now_ms;
-        params = params_of(s);
-        wait_join(&s->core, &params, false, fleet.now_ms);
+        r = stop_plan(BY_OPERATOR,
+                      &(struct stop_options){.intent = STOP_INTENT_UNDECIDED, .force = FORCE_BY_OPERATOR},
+                      &s->client.settings.limits);
+        r.replace = true;
+        client_request(&s->client, &r, fleet.now_ms);
         fleet_trace(m, "is forced");
 }

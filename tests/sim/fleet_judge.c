@@ -287,9 +287,9 @@ void judge_prediction(const struct member *m, const struct request *q, struct ru
         if (decided.cause == CAUSE_SHUTDOWN_SPREADS || (decided.cause == CAUSE_CLUSTER_SHUTDOWN && m->told))
                 return;
         /* Exception: a check predicts a stop that begins now, with all of its time. */
-        if (predicted.cause == CAUSE_QUEUED && q->left_ms <= URGENT_MS)
+        if (predicted.cause == CAUSE_QUEUED && q->ask->terms.deadline_ms <= URGENT_MS)
                 return;
-        if (!m->node->up && since(m->down_ms) >= SILENT_MS && q->queues)
+        if (!m->node->up && since(m->down_ms) >= SILENT_MS && q->attempt->queues)
                 return;
         /* Exception: a stop that is rejected writes nothing, so it does not find the slot unwritable. */
         if (predicted.cause == CAUSE_SLOT_UNAVAILABLE && decided.decision == RULING_REJECT && !fleet.writable)

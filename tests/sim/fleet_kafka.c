@@ -120,17 +120,8 @@ static struct drain_event respond(struct member *m, const struct request *q)
         if (!fleet.has_broker && !m->stop.declares &&
             !step_cluster_stops(&(struct step){.client = &c->memory, .now_ms = k->now_ms}))
                 return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED};
-        c->ask = (struct stop_request){.deadline_ms = q->left_ms,
-                                       .replace = q->replace,
-                                       .cluster_stop = m->stop.declares,
-                                       .force = q->force,
-                                       .hurried = q->hurried,
-                                       .before_stop = true,
-                                       .queues = q->queues,
-                                       .keeps_disk = m->stop.intent == STOP_INTENT_RESTART,
-                                       .intent = m->stop.intent};
-        wait_describe_exits(&m->stop.core, fleet.now_ms, &c->ask);
-        memcpy(c->ask.drain_id, m->stop.id, sizeof(m->stop.id));
+        c->ask = *q->ask;
+        c->attempt = *q->attempt;
         c->request = (struct driver_request){.op = q->call == DRAIN_CALL_PUT ? DRIVER_DRAIN_START
                                                                              : DRIVER_DRAIN_POLL,
                                              .broker = m->id,

@@ -148,10 +148,10 @@ int32_t __wrap_stop_check_worth_waiting(const struct stop_check *sum)
         return removed.kind == SAFE_TOGETHER ? 0 : __real_stop_check_worth_waiting(sum);
 }
 
-bool __wrap_queue_must_yield(int32_t ahead, int64_t free_ms, int64_t left_ms)
+bool __wrap_queue_must_yield(int32_t ahead, int64_t free_ms, enum at_limit at_limit, int64_t left_ms)
 {
         return removed.kind != ORDER &&
-               __real_queue_must_yield(ahead, removed.kind == TURN_EXPIRY ? 0 : free_ms, left_ms);
+               __real_queue_must_yield(ahead, removed.kind == TURN_EXPIRY ? 0 : free_ms, at_limit, left_ms);
 }
 
 bool __wrap_progress_note(struct progress *best, const struct progress *seen)
@@ -172,14 +172,18 @@ bool __wrap_progress_note(struct progress *best, const struct progress *seen)
 void __wrap_drain_handle(struct drain *d, const struct drain_event *event, int64_t now_ms,
                          struct drain_effects *ret)
 {
+        struct stop_terms *t = &d->request.terms;
         struct drain_event ev = *event;
 
-        d->params.terms.elastic &= removed.kind != ELASTIC;
-        d->params.terms.elastic |= removed.kind == FIXED;
-        d->params.terms.unlimited |= removed.kind == PLATFORM;
-        d->params.terms.blocks &= removed.kind != BLOCK;
-        d->params.overruled &= removed.kind != BLOCK_FORCE;
-        ev.queue.all_stopping &= removed.kind != BLOCK_SHUTDOWN || !d->params.terms.blocks;
+        t->progress_extends &= removed.kind != ELASTIC;
+        t->progress_extends |= removed.kind == FIXED;
+        if (removed.kind == PLATFORM)
+                t->platform_ms = STOP_UNLIMITED;
+        if (removed.kind == BLOCK)
+                t->at_limit = LIMIT_STOPS;
+        if (removed.kind == BLOCK_FORCE && t->force == FORCE_BY_OPERATOR)
+                t->force = FORCE_BY_POLICY;
+        ev.queue.all_stopping &= removed.kind != BLOCK_SHUTDOWN || t->at_limit != LIMIT_NONE;
         if (removed.kind == FAILURE && ev.probe.contact == removed.which)
                 ev.probe = (struct node_probe){0};
         /* The Kafka driver gives this ruling without stop_ruling(). */

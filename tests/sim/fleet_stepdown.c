@@ -144,13 +144,13 @@ static enum slot_verdict take(struct member *m, const struct request *q, struct 
 
         ask.epoch = ask.named_epoch = m->node->starts;
         ask.drain_id = holder ? holder->drain_id : m->stop.id;
-        ask.deadline_ms = fleet.now_ms + q->left_ms;
-        ask.intent = m->stop.intent;
-        ask.replace = q->replace;
+        ask.terms = q->ask->terms;
+        ask.terms.deadline_ms += fleet.now_ms;
+        ask.replace = q->ask->replace;
         ask.forced = q->force;
         ask.cluster_stop = m->stop.declares;
         ask.some_missing = some_missing;
-        (void)slot_raise_intent(&slot, m->id, ask.intent);
+        (void)slot_raise_intent(&slot, m->id, ask.terms.intent);
         return slot_take(&slot, &ask, peers, n_peers, &now, &holder);
 }
 
@@ -208,8 +208,7 @@ static void request_slot(struct member *m, const struct request *q, struct drain
         if (verdict == SLOT_GRANTED)
                 return;
         ev->type = DRAIN_EV_CONTROLLER_REFUSAL;
-        ev->http_status = verdict == SLOT_OVER ? 410 : 429;
-        ev->drain_ended = verdict == SLOT_OVER;
+        ev->refusal = verdict == SLOT_OVER ? REFUSAL_UNDONE : REFUSAL_WAIT;
         if (verdict != SLOT_OVER)
                 ev->ruling = ruling_of_refusal(ev->ruling, verdict != SLOT_UNSAFE);
         ev->ahead.left[PROGRESS_UNSAFE] = verdict == SLOT_UNSAFE ? unsafe : 0;
@@ -221,15 +220,15 @@ static struct drain_event respond(struct member *m, const struct request *q)
 {
         const struct slot_now now = clock_now();
         struct drain_event ev = {.type = DRAIN_EV_CONTROLLER_ANSWER,
-                                 .http_status = 200,
                                  .controller = {.generation = generation, .epoch = m->node->starts}};
 
         if (!fleet.has_controller)
                 return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED};
         if (!m->node->listed)
-                return (struct drain_event){.type = DRAIN_EV_CONTROLLER_REFUSAL, .http_status = 404};
-        if (m->stop.core.epoch != DRAIN_UNKNOWN && m->stop.core.epoch < m->node->starts)
-                return (struct drain_event){.type = DRAIN_EV_CONTROLLER_REFUSAL, .http_status = 410};
+                return (struct drain_event){.type = DRAIN_EV_CONTROLLER_REFUSAL,
+                                            .refusal = REFUSAL_UNKNOWN_NODE};
+        if (m->stop.client.core.epoch != DRAIN_UNKNOWN && m->stop.client.core.epoch < m->node->starts)
+                return (struct drain_event){.type = DRAIN_EV_CONTROLLER_REFUSAL, .refusal = REFUSAL_STALE};
         settle();
         slot_renew(&slot, m->id, &now);
         if (q->call == DRAIN_CALL_PUT)

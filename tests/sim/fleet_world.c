@@ -284,7 +284,7 @@ static void operate(struct member *m)
         }
         if (!s->active || fleet.now_ms < s->wake_ms)
                 return;
-        if (fleet.waiters_vanish && !s->forced && s->core.state == DRAIN_WAITING &&
+        if (fleet.waiters_vanish && !s->forced && s->client.core.state == DRAIN_WAITING &&
             fleet_below(10 * fleet.n_nodes) == 0) {
                 s->active = false;
                 fleet.counts[COUNT_VANISHED]++;

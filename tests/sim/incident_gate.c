@@ -17,10 +17,12 @@ static struct step_reply serve(enum driver_op op, int32_t id, const struct stop_
         return fake_serve(&cluster, &client);
 }
 
-static struct drain_event drain(int32_t id, const struct stop_request *ask)
+static struct drain_event drain(int32_t id, const struct stop_request *ask,
+                                const struct stop_attempt *attempt)
 {
         struct drain_event ev;
 
+        client.attempt = *attempt;
         (void)serve(DRIVER_DRAIN_START, id, ask);
         ev = fake_event_of(&client.step);
         ev.controller.ours = step_active_drain(&client.step, id) != NULL;

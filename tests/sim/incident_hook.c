@@ -1,19 +1,15 @@
-/* The stop hooks and sidecars of an incident. They feed the real cores as sidecar/drain/drain_run.c does. */
+/* The stop hooks and sidecars of an incident. */
 #include <stdio.h>
 
-#include "hook_outcome.h"
+#include "client.h"
 #include "incident.h"
 
 #define POLL_MS   (2 * SECOND)
 #define UPKEEP_MS (10 * SECOND)
 
-static struct wait_limits limits;
-
 static struct hook {
         struct fake_client client;
-        struct stop_request request;
-        struct drain core;
-        int64_t wake_ms;
+        struct sim_client hook;
 } hooks[FAKE_NODES + 1];
 
 /* What a node that is cut off still believes. */
@@ -21,7 +17,7 @@ static struct fake_kafka island;
 
 void hooks_reset(void)
 {
-        limits = incident_limits();
+
         fake_init(&island, cluster.layout);
         island.n_nodes = cluster.n_nodes;
         island.now = cluster.now;
@@ -59,7 +55,7 @@ static struct step_reply serve(int32_t id, enum driver_op op, const struct stop_
                 return c->step.reply = (struct step_reply){.kind = REPLY_ERROR};
         c->ask = ask ? *ask : (struct stop_request){0};
         c->request = (struct driver_request){
-                .op = op, .broker = id, .ask = ask ? &c->ask : NULL, .local_stop = ask && ask->local_stop};
+                .op = op, .broker = id, .ask = ask ? &c->ask : NULL, .local_stop = ask && stop_is_local(ask)};
         return fake_serve(cluster_seen_by(id), c);
 }
 
@@ -72,8 +68,9 @@ static int32_t count_single_replicas(int32_t id)
         return n;
 }
 
-static struct drain_event query_broker(int32_t id)
+static struct drain_event query_broker(struct sim_client *c)
 {
+        int32_t id = c->id;
         struct drain_event ev = {.type = DRAIN_EV_BROKER_FAILED, .probe = incident_probe(&hooks[id].client)};
 
         if (ev.probe.contact == CONTACT_RESPONDS) {
@@ -84,52 +81,37 @@ static struct drain_event query_broker(int32_t id)
         return ev;
 }
 
-static struct drain_event query_cluster(int32_t id)
+static struct drain_event query_cluster(struct sim_client *c, const struct stop_request *ask,
+                                        const struct stop_attempt *attempt)
 {
+        int32_t id = c->id;
         struct hook *h = &hooks[id];
-        struct stop_request ask = h->request;
         struct drain_event ev;
 
-        ask.deadline_ms = drain_limit_ms(&h->core) - world.now_ms;
-        ask.force = ask.hurried = drain_must_force(&h->core, world.now_ms);
-        ask.queues = drain_phase_is_waiting(h->core.state);
-        wait_describe_exits(&h->core, world.now_ms, &ask);
-        (void)serve(id, h->core.call == DRAIN_CALL_PUT ? DRIVER_DRAIN_START : DRIVER_DRAIN_POLL,
-                    h->core.call == DRAIN_CALL_LOOK ? NULL : &ask);
+        h->client.attempt = *attempt;
+        (void)serve(id, c->core.call == DRAIN_CALL_PUT ? DRIVER_DRAIN_START : DRIVER_DRAIN_POLL,
+                    c->core.call == DRAIN_CALL_LOOK ? NULL : ask);
+        h->client.attempt = (struct stop_attempt){0};
         ev = fake_event_of(&h->client.step);
-        ev.endpoint = -1;
+
         ev.controller.ours = true;
         ev.controller.rf1_led = count_single_replicas(id);
-        if (ev.http_status == DRIVER_WAIT) {
+        if (ev.refusal == REFUSAL_WAIT) {
                 ev.ahead.left[PROGRESS_POSITION] = ev.queue.position;
                 incident_add_backlog(&ev.ahead);
         }
-        if (ev.ruling.cause != h->core.ruling.cause && ev.ruling.cause != CAUSE_NONE)
+        if (ev.ruling.cause != c->core.ruling.cause && ev.ruling.cause != CAUSE_NONE)
                 incident_trace(id, stop_cause_name(ev.ruling.cause));
         return ev;
 }
 
-static void feed(int32_t id, struct drain_event ev)
+static void finish_if_ended(int32_t id)
 {
-        struct hook *h = &hooks[id];
-        const struct drain *d = &h->core;
-        struct drain_effects fx;
+        const struct drain *d = &hooks[id].hook.core;
 
-        for (;;) {
-                ev.random = (uint32_t)incident_below(INT32_MAX) * 2;
-                hook_add_proof(&ev, true);
-                drain_handle(&h->core, &ev, world.now_ms, &fx);
-                if (h->core.call != DRAIN_CALL_NONE && (!h->core.broker_asked || incident_below(2) == 0))
-                        ev = query_cluster(id);
-                else if (h->core.broker_asked)
-                        ev = query_broker(id);
-                else
-                        break;
-        }
-        h->wake_ms = fx.wake_ms;
-        if (!drain_phase_is_ended(h->core.state))
+        if (!drain_phase_is_ended(d->state))
                 return;
-        incident_trace(id, drain_phase_name(h->core.state));
+        incident_trace(id, drain_phase_name(d->state));
         judge_stop(id, &(struct departure){.gap = hook_outcome(d).gap,
                                            .exit = drain_exit(d),
                                            .is_judged = d->ruling.decision != RULING_NONE,
@@ -137,59 +119,48 @@ static void feed(int32_t id, struct drain_event ev)
         world_stop(id);
 }
 
-static struct stop_request request_of(int32_t id)
+static void request(int32_t id)
 {
-        struct stop_request r = {.intent = world.hosts[id].intent,
-                                 .before_stop = true,
-                                 .local_stop = true,
-                                 .main_pid = 1,
-                                 .drain_id = {(char)('a' + id)}};
+        struct sim_client *c = &hooks[id].hook;
+        struct stop_request r = stop_plan(
+                BY_SERVICE, &(struct stop_options){.intent = world.hosts[id].intent}, &c->settings.limits);
 
-        r.keeps_disk = r.intent == STOP_INTENT_RESTART;
-        wait_set_terms(&limits, DRAIN_BLOCK, BOUND_NONE, &r);
-        return r;
-}
-
-static struct drain_params params_of(const struct stop_request *r)
-{
-        struct drain_params p = {.poll_ms = POLL_MS,
-                                 .backoff_min_ms = POLL_MS,
-                                 .backoff_max_ms = 2 * POLL_MS,
-                                 .single = incident.single};
-
-        wait_set_times(&limits, 0, &p);
-        wait_apply_request(r, 0, &p);
-        return p;
+        r.main_pid = 1;
+        r.drain_id[0] = (char)('a' + id);
+        r.keeps_disk = r.terms.intent == STOP_INTENT_RESTART;
+        client_request(c, &r, world.now_ms);
 }
 
 void hook_begin(int32_t id)
 {
-        struct hook *h = &hooks[id];
-        struct drain_params params;
+        static const struct sim_cluster view = {query_cluster, query_broker, incident_below};
+        struct sim_client *c = &hooks[id].hook;
 
-        h->request = request_of(id);
-        params = params_of(&h->request);
-        drain_init(&h->core, &params, 1);
-        feed(id, (struct drain_event){.type = DRAIN_EV_START, .epoch = DRAIN_UNKNOWN});
+        *c = (struct sim_client){.cluster = &view,
+                                 .id = id,
+                                 .is_kafka = true,
+                                 .settings = {.limits = incident_limits(),
+                                              .pace = {.poll_ms = POLL_MS,
+                                                       .backoff_min_ms = POLL_MS,
+                                                       .backoff_max_ms = 2 * POLL_MS,
+                                                       .single = incident.single}}};
+        request(id);
+        finish_if_ended(id);
 }
 
 void hook_change_intent(int32_t id)
 {
-        const struct stop_request next = request_of(id);
-        struct hook *h = &hooks[id];
-        struct drain_params params;
-
-        stop_request_merge(&h->request, &next);
-        params = params_of(&h->request);
-        wait_join(&h->core, &params, true, world.now_ms);
+        request(id);
 }
 
 void hook_poll(int32_t id)
 {
         struct host *host = &world.hosts[id];
 
-        if (host->stopping && world.now_ms >= hooks[id].wake_ms)
-                feed(id, (struct drain_event){.type = DRAIN_EV_TICK});
+        if (host->stopping && world.now_ms >= hooks[id].hook.wake_ms) {
+                client_tick(&hooks[id].hook, world.now_ms);
+                finish_if_ended(id);
+        }
         if (host->stopping || host->process != PROCESS_RUNS)
                 return;
         if (host->must_report)

@@ -6,6 +6,7 @@ struct wait_limits incident_limits(void)
         return (struct wait_limits){.deadline_ms = 100 * SECOND,
                                     .stop_timeout_ms = 200 * SECOND,
                                     .budgets = {.no_controller_ms = 60 * SECOND, .silent_ms = 30 * SECOND},
+                                    .deadline_policy = DEADLINE_BLOCK,
                                     .exits = incident.only_dead ? WAIT_EXITS_DEAD : WAIT_EXITS_ALL};
 }
 

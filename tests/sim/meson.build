@@ -41,7 +41,7 @@ foreach name : ['stop_ruling', 'shutdown_add', 'shutdown_judge', 'ruling_may_joi
     wrapped += '-Wl,--wrap=' + name
 endforeach
 exe = executable('test_sim_stops',
-    ['test_stops.c', 'fake_kafka.c', 'fleet_hook.c', 'fleet_judge.c', 'fleet_kafka.c', 'fleet_plan.c', 'fleet_rules.c',
+    ['test_stops.c', 'client.c', 'fake_kafka.c', 'fleet_hook.c', 'fleet_judge.c', 'fleet_kafka.c', 'fleet_plan.c', 'fleet_rules.c',
      'fleet_stepdown.c', 'fleet_world.c', 'search.c'],
     c_args: ['-DFAKE_NODES=205', '-DFAKE_PARTITIONS=200'], link_args: wrapped,
     dependencies: [sidecar_dep, controller_dep, cmocka_dep])
@@ -54,7 +54,7 @@ foreach name : ['stop_ruling', 'exit_note', 'exit_judge', 'wait_looks_first',
         wrapped += '-Wl,--wrap=' + name
 endforeach
 exe = executable('test_sim_incidents',
-                 ['test_incidents.c', 'fake_gate.c', 'fake_kafka.c', 'incident_gate.c', 'incident_hook.c',
+                 ['test_incidents.c', 'client.c', 'fake_gate.c', 'fake_kafka.c', 'incident_gate.c', 'incident_hook.c',
                   'incident_judge.c', 'incident_observer.c', 'incident_plan.c', 'incident_rules.c',
                   'incident_world.c', 'search.c'],
                  c_args: ['-DFAKE_NODES=6', '-DFAKE_PARTITIONS=8'], link_args: wrapped,

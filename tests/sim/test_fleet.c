@@ -147,7 +147,7 @@ static void request_stop(int32_t id)
                              .epoch = sim.brokers[id].epoch,
                              .named_epoch = sim.brokers[id].epoch,
                              .drain_id = "d",
-                             .intent = STOP_INTENT_RESTART,
+                             .terms.intent = STOP_INTENT_RESTART,
                              .sharing = {.rack = sim.brokers[id].rack,
                                          .max_holders = MAX_HOLDERS,
                                          .leaving = sim.brokers[id].rank == RANK_LEAVING}};

@@ -390,11 +390,15 @@ static void request_stop(struct actor *a, bool before_stop, bool force)
         (void)snprintf(a->drain_id, sizeof(a->drain_id), "%u", ++drains);
         a->client.ask = (struct stop_request){.reason = "",
                                               .requested_by = "",
-                                              .deadline_ms = 60000,
+
                                               .before_stop = before_stop,
-                                              .force = force,
+
                                               .replace = force,
-                                              .intent = STOP_INTENT_RESTART};
+                                              .terms = {.at_limit = LIMIT_STOPS,
+                                                        .force = force ? FORCE_BY_OPERATOR : FORCE_NONE,
+                                                        .intent = STOP_INTENT_RESTART,
+                                                        .deadline_ms = 60000}};
+        a->client.attempt = (struct stop_attempt){0};
         memcpy(a->client.ask.drain_id, a->drain_id, sizeof(a->drain_id));
         a->phase = REQUESTING;
         a->must_report_restart = false;
@@ -408,10 +412,10 @@ static void request_any_stop(struct actor *a)
         bool before_stop = below(2) == 0;
 
         request_stop(a, before_stop, below(30) == 0);
-        ask->intent = intents[below(ARRAY_SIZE(intents))];
+        ask->terms.intent = intents[below(ARRAY_SIZE(intents))];
         ask->cluster_stop = below(300) == 0;
-        ask->queues = below(4) == 0;
-        a->asked_to_stay_down |= ask->intent == STOP_INTENT_STOP;
+        a->client.attempt.queues = below(4) == 0;
+        a->asked_to_stay_down |= ask->terms.intent == STOP_INTENT_STOP;
         sim.declared |= ask->cluster_stop;
 }
 
@@ -423,7 +427,7 @@ static void prepare_request(struct actor *a)
                                              [UNDOING] = DRIVER_DRAIN_UNDO};
         struct fake_client *c = &a->client;
 
-        c->ask.renew_only = a->phase == HOLDING;
+        c->attempt.renew_only = a->phase == HOLDING;
         c->request = (struct driver_request){.op = a->must_report_restart ? DRIVER_RESTARTED : ops[a->phase],
                                              .broker = c->node,
                                              .ask = &c->ask,
@@ -441,7 +445,8 @@ static void stop_node(struct actor *a)
 static void request_demotion(struct fake_client *c, enum driver_op op, int32_t broker, bool leaving)
 {
         c->ask = (struct stop_request){
-                .reason = "", .requested_by = "", .lease_ms = below(2) == 0 ? below(FAKE_LEASE_MS) : 0};
+                .reason = "", .requested_by = "", .terms.lease_ms = below(2) == 0 ? below(FAKE_LEASE_MS) : 0};
+        c->attempt = (struct stop_attempt){0};
         c->request = (struct driver_request){.op = op, .broker = broker, .ask = &c->ask, .leaving = leaving};
 }
 

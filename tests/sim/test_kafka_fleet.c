@@ -22,7 +22,7 @@ static void given(const char *racks, int32_t max_holders)
                                                         .reason = "",
                                                         .requested_by = "",
                                                         .before_stop = true,
-                                                        .intent = STOP_INTENT_RESTART};
+                                                        .terms.intent = STOP_INTENT_RESTART};
                 kafka.now.nodes[id].rack = racks[id - 1];
         }
 }
@@ -66,7 +66,7 @@ static void no_policy_lets_a_rack_take_the_quorum_or_an_isr(void **state)
 {
         (void)state;
         given("aaaaaa", 6);
-        clients[2].ask.force = clients[6].ask.force = true;
+        clients[2].ask.terms.force = clients[6].ask.terms.force = FORCE_BY_OPERATOR;
         assert_true(is_cleared(1));
         assert_false(is_cleared(2));
         assert_false(is_cleared(6));

@@ -35,8 +35,8 @@ static struct step_reply stop(int32_t node)
                                        .reason = "",
                                        .requested_by = "",
                                        .before_stop = true,
-                                       .queues = true,
-                                       .intent = STOP_INTENT_RESTART};
+                                       .terms.intent = STOP_INTENT_RESTART};
+        c->attempt = (struct stop_attempt){.queues = true};
         c->request = (struct driver_request){
                 .op = DRIVER_DRAIN_START, .broker = node, .ask = &c->ask, .local_stop = true, .host = host};
         if (host.scope != HOST_STAYS && neighbour_of(node) <= kafka.n_nodes)

@@ -180,7 +180,7 @@ static bool local_stop_has_unknown_risk(const char *drain_id)
 {
         struct fake_client *c = &clients[1];
 
-        c->ask = (struct stop_request){.before_stop = true, .local_stop = true, .main_pid = 1};
+        c->ask = (struct stop_request){.caller = BY_SERVICE, .before_stop = true, .main_pid = 1};
         (void)snprintf(c->ask.drain_id, sizeof(c->ask.drain_id), "%s", drain_id);
         c->request = (struct driver_request){
                 .op = DRIVER_DRAIN_START, .broker = 1, .ask = &c->ask, .local_stop = true};
@@ -301,8 +301,7 @@ static void a_forced_or_hurried_stop_counts_the_records_and_elects_no_replica(vo
                 (void)set_up(state);
                 kafka.now.partitions[1].min_isr = 1;
                 kafka.now.nodes[3].lacks = 7;
-                clients[1].ask.force = true;
-                clients[1].ask.hurried = i & 1;
+                clients[1].ask.terms.force = i & 1 ? FORCE_BY_DEADLINE : FORCE_BY_OPERATOR;
                 clients[1].memory.drain_on_stop = i & 2;
                 assert_reply(stop(1), STATE_CLEARED, GAP_RECORDS_AT_RISK);
                 assert_int_equal(step_shortfall(&clients[1].step).records, 7);
@@ -313,7 +312,8 @@ static void a_forced_or_hurried_stop_counts_the_records_and_elects_no_replica(vo
 static void a_stop_in_a_cluster_shutdown_reports_the_records(void **state)
 {
         (void)state;
-        clients[1].ask.cluster_stop = clients[1].ask.force = true;
+        clients[1].ask.cluster_stop = true;
+        clients[1].ask.terms.force = FORCE_BY_OPERATOR;
         assert_reply(stop(1), STATE_CLUSTER_STOP, GAP_RECORDS_AT_RISK);
         kafka.now.nodes[2].lacks = 0;
         assert_reply(stop(1), STATE_CLUSTER_STOP, GAP_NONE);
@@ -323,7 +323,8 @@ static void a_start_that_is_not_recorded_ends_the_shutdown_for_its_own_node(void
 {
         (void)state;
         kafka.now.nodes[2].lacks = 0;
-        clients[1].ask.cluster_stop = clients[1].ask.force = true;
+        clients[1].ask.cluster_stop = true;
+        clients[1].ask.terms.force = FORCE_BY_OPERATOR;
         assert_reply(stop(1), STATE_CLUSTER_STOP, GAP_NONE);
         kafka.now_ms += 10000;
         kafka.slot_unusable = true;
@@ -332,7 +333,8 @@ static void a_start_that_is_not_recorded_ends_the_shutdown_for_its_own_node(void
         kafka.slot_unusable = false;
         assert_reply(stop(3), STATE_CLUSTER_STOP, GAP_NONE);
         assert_reply(stop(2), STATE_CLEARED, GAP_NONE);
-        clients[2].ask.cluster_stop = clients[2].ask.force = true;
+        clients[2].ask.cluster_stop = true;
+        clients[2].ask.terms.force = FORCE_BY_OPERATOR;
         assert_reply(stop(2), STATE_CLUSTER_STOP, GAP_NONE);
 }
 
@@ -341,7 +343,7 @@ static void unknown_log_ends_are_not_taken_for_copied_records(void **state)
         (void)state;
         kafka.now.nodes[2].lacks = LAG_UNKNOWN;
         assert_waits(stop(1), CAUSE_UNREPLICATED);
-        clients[1].ask.force = true;
+        clients[1].ask.terms.force = FORCE_BY_OPERATOR;
         assert_reply(stop(1), STATE_CLEARED, GAP_RECORDS_AT_RISK);
         assert_int_equal(step_shortfall(&clients[1].step).records, LAG_UNKNOWN);
 }
@@ -371,8 +373,8 @@ static void the_last_in_sync_replica_breaks_a_cycle_only_if_kafka_awaits_its_dis
                 fake_leave_isr(&kafka.now.partitions[1], 1);
                 kafka.now.partitions[1].lost = 1 << 1;
                 kafka.now.partitions[0].eligible = has_eligible ? 1 << 2 : 0;
-                clients[1].ask.intent = STOP_INTENT_RESTART;
-                clients[1].ask.is_stalled = true;
+                clients[1].ask.terms.intent = STOP_INTENT_RESTART;
+                clients[1].attempt.is_stalled = true;
                 clients[1].ask.keeps_disk = keeps_disk;
                 assert_waits(stop(1), CAUSE_REPLICAS);
                 kafka.now_ms += clients[1].memory.budgets.silent_ms;

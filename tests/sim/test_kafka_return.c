@@ -20,7 +20,7 @@ static struct step_reply request(int32_t node, enum driver_op op)
                                        .reason = "",
                                        .requested_by = "",
                                        .before_stop = true,
-                                       .intent = STOP_INTENT_RESTART};
+                                       .terms.intent = STOP_INTENT_RESTART};
         c->request = (struct driver_request){.op = op, .broker = node, .ask = &c->ask};
         return fake_serve(&kafka, c);
 }

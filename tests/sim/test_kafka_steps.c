@@ -19,7 +19,7 @@ static void given(enum fake_layout layout)
         fake_init(&kafka, layout);
         for (int32_t id = 1; id <= FAKE_NODES; id++)
                 fake_client_init(&clients[id], id);
-        options = (struct stop_request){.before_stop = true, .intent = STOP_INTENT_RESTART};
+        options = (struct stop_request){.before_stop = true, .terms.intent = STOP_INTENT_RESTART};
 }
 
 static struct step_reply request(int32_t node, enum driver_op op)
@@ -119,7 +119,7 @@ static void a_stop_without_a_usable_slot_waits_for_safety_and_is_never_cleared(v
         assert_int_equal(stop(2).ruling.cause, CAUSE_REPLICAS);
         bring_back(3);
         assert_rejected(stop(2), GAP_NO_SLOT);
-        options.force = true;
+        options.terms.force = FORCE_BY_OPERATOR;
         assert_cleared(stop(2), GAP_NO_SLOT);
 }
 
@@ -128,10 +128,10 @@ static void a_stop_that_is_never_safe_is_flagged_and_a_strict_one_takes_no_slot(
         (void)state;
         given(FAKE_COMBINED);
         kafka.now.nodes[3].min_isr = 3;
-        options.strict = true;
+        clients[1].attempt.strict = true;
         assert_int_equal(stop(1).ruling.cause, CAUSE_TOO_FEW_REPLICAS);
         assert_null(slot_holder(&kafka.slot));
-        options.strict = false;
+        clients[1].attempt.strict = false;
         assert_cleared(stop(1), GAP_TOO_FEW_REPLICAS);
 }
 
@@ -151,7 +151,7 @@ static void a_forced_stop_that_is_unsafe_is_flagged(void **state)
         given(FAKE_COMBINED);
         take_down(3);
         assert_int_equal(stop(1).ruling.cause, CAUSE_QUORUM);
-        options.force = true;
+        options.terms.force = FORCE_BY_OPERATOR;
         assert_cleared(stop(1), GAP_UNSAFE);
 }
 
@@ -358,7 +358,7 @@ static void stops_of_all_brokers_are_a_cluster_shutdown(void **state)
 {
         (void)state;
         given(FAKE_COMBINED);
-        options.intent = STOP_INTENT_STOP;
+        options.terms.intent = STOP_INTENT_STOP;
         assert_cleared(stop(1), GAP_NONE);
         assert_int_equal(stop(2).ruling.cause, CAUSE_SLOT_HELD);
         assert_int_equal(stop(3).ruling.cause, CAUSE_SHUTDOWN_SPREADS);
@@ -483,7 +483,7 @@ static void only_a_broker_without_replicas_or_vote_frees_the_slot_by_stopping_fo
                 slot->order[0] = slot->isr[0] = slot->leader = 4;
                 kafka.may_reassign = false;
                 kafka.now.nodes[1].voter = rows[i].votes;
-                options.intent = rows[i].intent;
+                options.terms.intent = rows[i].intent;
                 assert_cleared(stop(rows[i].node), GAP_NONE);
                 (void)request(6, DRIVER_UPKEEP);
                 assert_non_null(slot_holder(&kafka.slot));

@@ -416,10 +416,11 @@ void drain_fill_limits(struct controller *c, const struct ctx_broker *b, struct 
         const struct drain *d = b->drain;
 
         f->overruled = d->overruled;
-        f->may_decline = d->may_decline;
+        f->at_limit = d->terms.at_limit;
         f->signalled = !list_empty(&d->shutdowns);
-        if (d->deadline_ms > 0)
-                f->deadline_ms = MAX(loop_now_ms(c->loop) + d->deadline_ms - clock_real_ms(), INT64_C(1));
+        if (d->terms.deadline_ms > 0)
+                f->deadline_ms =
+                        MAX(loop_now_ms(c->loop) + d->terms.deadline_ms - clock_real_ms(), INT64_C(1));
 }
 
 static void note_progress(const struct controller *c, const struct ctx_slot *s)

@@ -156,16 +156,14 @@ void controller_drain_start(struct controller *c, const struct drain_request *r,
                 return;
         }
         q->fn = fn;
-        q->deadline_ms = r->deadline_ms;
-        q->may_decline = r->may_decline;
-        q->lease_ms = r->lease_ms;
+        q->terms = r->terms;
         q->abandoned = r->abandoned;
         q->replace = r->replace;
-        q->intent = r->intent;
+
         q->host = r->host;
         q->cluster_stop = r->cluster_stop;
-        q->force = r->force && r->reason && r->reason[0];
-        q->overrule = q->force && r->overrule;
+        if (!r->reason || !r->reason[0])
+                q->terms.force = FORCE_NONE;
         q->id = strdup(r->drain_id ? r->drain_id : "");
         q->reason = strdup(r->reason ? r->reason : "");
         q->requested_by = strdup(r->requested_by ? r->requested_by : "");
@@ -223,7 +221,7 @@ void controller_controlled_shutdown(struct controller *c, const struct controlle
         q->wait_ms = r->wait_ms;
         q->follows = r->follows;
         q->leaving = r->leaving;
-        q->intent = r->restarting ? STOP_INTENT_RESTART : STOP_INTENT_STOP;
+        q->terms.intent = r->restarting ? STOP_INTENT_RESTART : STOP_INTENT_STOP;
         q->requested_by = strdup("controlled-shutdown");
         if (!q->requested_by) {
                 drain_refuse(q, KAFKA_UNKNOWN_SERVER_ERROR);

@@ -11,10 +11,10 @@ struct drain_call {
         struct ctl_call call;
         enum ask ask;
         int32_t broker_id;
-        int64_t broker_epoch, deadline_ms, lease_ms, wait_ms, abandoned;
-        bool replace, refreshed, cluster_stop, force, overrule, may_decline;
+        int64_t broker_epoch, wait_ms, abandoned;
+        bool replace, refreshed, cluster_stop;
         bool follows, leaving; /* ControlledShutdown */
-        enum stop_intent intent;
+        struct stop_terms terms;
         struct host_stop host;
         char *id, *reason, *requested_by;
         controller_drain_fn fn;

@@ -434,7 +434,7 @@ void drain_history_begin(struct controller *c, struct drain *d)
         z->broker = d->b->id;
         z->epoch = d->epoch;
         z->controller = c->o.broker_id;
-        z->deadline_ms = d->deadline_ms > 0 ? d->deadline_ms : z->deadline_ms;
+        z->deadline_ms = d->terms.deadline_ms > 0 ? d->terms.deadline_ms : z->deadline_ms;
         /* What an earlier controller moved since it wrote last shows in what is left. */
         z->moved = MAX(z->moved, z->leaders - d->b->leaders_multi);
         z->leaders = MAX(z->leaders, d->b->leaders_multi);

@@ -10,7 +10,8 @@ struct drain {
         enum drain_state state;
         int64_t epoch; /* of the broker that drains */
         char id[DRAIN_TEXT_SIZE], reason[DRAIN_TEXT_SIZE], requested_by[DRAIN_TEXT_SIZE];
-        int64_t since_ms, deadline_ms, updated_ms; /* wall clock */
+        int64_t since_ms, updated_ms; /* wall clock */
+        struct stop_terms terms; /* those of its holder, whose deadline is not rewritten at every request */
         int32_t leaders_initial, moved;
         int32_t needed;           /* ISRs that it stays in for min.insync.replicas, as of the last step */
         int64_t asked_ms;         /* loop's clock: when its broker first asked to stop */
@@ -18,7 +19,6 @@ struct drain {
         int64_t telling_since_ms; /* nothing moves any more, but not all brokers have been told; 0: not so */
         enum stop_gap host_gap;   /* of the last ruling on its whole host */
         int64_t roll_call;        /* for which `shutdowns` wait; 0: none has begun */
-        bool may_decline;         /* of the request that set the deadline */
         bool stop_gave_up;
         bool overruled;     /* an operator has forced it */
         bool leaders_move;  /* followers wait: the last step found leaderships that can move */

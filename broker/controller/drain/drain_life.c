@@ -19,10 +19,8 @@ void drain_set_texts(struct drain *d, const struct drain_call *q)
                 (void)snprintf(d->reason, sizeof(d->reason), "%s", q->reason);
         if (q->requested_by && q->requested_by[0])
                 (void)snprintf(d->requested_by, sizeof(d->requested_by), "%s", q->requested_by);
-        if (q->deadline_ms > 0) {
-                d->deadline_ms = q->deadline_ms;
-                d->may_decline = q->may_decline;
-        }
+        if (q->terms.deadline_ms > 0)
+                d->terms = q->terms;
 }
 
 /* Masked from here on: R13, R14. */
@@ -39,8 +37,7 @@ static int drain_make(struct controller *c, struct ctx_broker *b, const struct s
         d->epoch = b->epoch;
         d->since_ms = h->since_ms;
         d->updated_ms = clock_real_ms();
-        d->deadline_ms = h->deadline_ms;
-        d->may_decline = h->may_decline;
+        d->terms = h->terms;
         d->asked_ms = h->asked_ms;
         d->leaders_initial = MAX(h->leaders, b->leaders_multi);
         d->moved = d->leaders_initial - b->leaders_multi;

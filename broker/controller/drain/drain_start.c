@@ -47,7 +47,7 @@ static void wait_for_pass(struct controller *c, struct drain *d, struct drain_ca
 /* The broker drains, by this request or an earlier one. */
 static void go_on(struct controller *c, struct ctx_broker *b, struct drain_call *q)
 {
-        b->drain->overruled |= q->overrule;
+        b->drain->overruled |= q->terms.force == FORCE_BY_OPERATOR;
         /* The slot counts only for its holders, so it has missed what the stop lost in the queue. */
         if (q->abandoned != 0 && slot_forced_moves(c, b->id).n == 0)
                 slot_on_forced(c, b->id, q->abandoned);
@@ -93,7 +93,7 @@ static bool is_forced(struct controller *c, const struct drain_call *q, const st
 {
         const struct slot_waiter *w = slot_waiter_of(c->drains->slot.cur, q->broker_id);
 
-        return q->force || q->follows ||
+        return q->terms.force != FORCE_NONE || q->follows ||
                (q->ask == ASK_SHUTDOWN && w && now->mono_ms - w->asked_ms > c->o.shutdown_gate_ms);
 }
 
@@ -114,10 +114,7 @@ static bool ask_apply(struct controller *c, struct slot_op *op, struct znode_slo
                              .drain_id = q->id,
                              .reason = q->reason,
                              .requested_by = q->requested_by,
-                             .deadline_ms = q->deadline_ms,
-                             .may_decline = q->may_decline,
-                             .lease_ms = q->lease_ms,
-                             .intent = q->intent,
+                             .terms = q->terms,
                              .host = q->host,
                              .leaders = b ? b->leaders_multi : 0,
                              .replace = q->replace && (replace || slot_holder_of(next, q->broker_id)),
@@ -139,7 +136,7 @@ static bool ask_apply(struct controller *c, struct slot_op *op, struct znode_slo
         a.sharing = stop_check_sharing(c, b, &sum);
         a.facts = stop_facts_of_partitions(&sum);
         changed = slot_follow_brokers(c, next, peers, n, &now);
-        changed |= slot_raise_intent(next, q->broker_id, q->intent);
+        changed |= slot_raise_intent(next, q->broker_id, q->terms.intent);
         waiting = next->n_waiting;
         q->verdict = slot_take(next, &a, peers, n, &now, &holder);
         free(peers);
@@ -205,15 +202,23 @@ static void ask_for_slot(struct controller *c, struct drain_call *q)
         slot_submit(c, &q->slot);
 }
 
-static bool intent_apply(struct controller *c, struct slot_op *op, struct znode_slot *next)
+/* Whether @q, as a client of the drain in progress, changes what the holder's deadline may cost. */
+static bool changes_limit(struct controller *c, const struct drain_call *q)
+{
+        const struct slot_holder *h = slot_holder_of(c->drains->slot.cur, q->broker_id);
+
+        return h && q->id && strcmp(q->id, h->drain_id) == 0 && slot_limit_differs(h, &q->terms);
+}
+
+static bool terms_apply(struct controller *c, struct slot_op *op, struct znode_slot *next)
 {
         const struct drain_call *q = container_of(op, struct drain_call, slot);
 
-        (void)c;
-        return slot_raise_intent(next, q->broker_id, q->intent);
+        return slot_raise_intent(next, q->broker_id, q->terms.intent) |
+               (changes_limit(c, q) && slot_set_limit(next, q->broker_id, &q->terms));
 }
 
-static void intent_done(struct controller *c, struct slot_op *op, int r)
+static void terms_done(struct controller *c, struct slot_op *op, int r)
 {
         struct drain_call *q = container_of(op, struct drain_call, slot);
 
@@ -238,12 +243,13 @@ void drain_ask_start(struct controller *c, struct ctx_broker *b, struct drain_ca
         other = d && q->id && q->id[0] && strcmp(q->id, d->id) != 0;
         if (q->id && q->id[0] && slot_id_is_over(c->drains->slot.cur, q->broker_id, q->broker_epoch, q->id)) {
                 drain_answer(c, q, KAFKA_NONE, true); /* a late duplicate */
-        } else if (d && h && h->state == SLOT_DRAINING && h->intent < q->intent && ctl_lease(c)) {
-                /* Joining a drain normally writes nothing, but the next controller needs the new intent. */
-                q->slot = (struct slot_op){.apply = intent_apply, .done = intent_done};
+        } else if (d && h && h->state == SLOT_DRAINING &&
+                   (h->terms.intent < q->terms.intent || changes_limit(c, q)) && ctl_lease(c)) {
+                /* Joining a drain normally writes nothing, but the next controller needs the new terms. */
+                q->slot = (struct slot_op){.apply = terms_apply, .done = terms_done};
                 slot_submit(c, &q->slot);
         } else if (other && !q->replace) {
-                d->overruled |= q->overrule;
+                d->overruled |= q->terms.force == FORCE_BY_OPERATOR;
                 drain_answer(c, q, KAFKA_INVALID_REQUEST, false);
         } else if (d && !other && !q->cluster_stop) {
                 drain_set_texts(d, q); /* the same drain again */

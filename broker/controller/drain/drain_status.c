@@ -98,9 +98,9 @@ static void fill_drain(struct controller *c, const struct ctx_broker *b, struct 
         (void)snprintf(ret->reason, sizeof(ret->reason), "%s", d->reason);
         (void)snprintf(ret->requested_by, sizeof(ret->requested_by), "%s", d->requested_by);
         ret->since_ms = d->since_ms;
-        ret->deadline_ms = d->deadline_ms;
+        ret->deadline_ms = d->terms.deadline_ms;
         ret->updated_ms = d->updated_ms;
-        ret->deadline_passed = d->deadline_ms > 0 && clock_real_ms() > d->deadline_ms;
+        ret->deadline_passed = d->terms.deadline_ms > 0 && clock_real_ms() > d->terms.deadline_ms;
         ret->leaders_initial = d->leaders_initial;
         ret->leaders_moved = d->moved;
         ret->forced = slot_forced_moves(c, b->id);

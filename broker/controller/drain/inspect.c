@@ -45,7 +45,7 @@ static struct draining_broker describe_drain(const struct controller *c, const s
                                         .state = drain_state_shown(c, b),
                                         .drain_id = d ? d->id : "",
                                         .since_ms = d ? d->since_ms : 0,
-                                        .deadline_ms = d ? d->deadline_ms : 0};
+                                        .deadline_ms = d ? d->terms.deadline_ms : 0};
 }
 
 /* --- check --- */

@@ -99,7 +99,7 @@ static bool must_force(const struct move *m, const struct move_facts *f)
         if (f->sick && f->now_ms - m->since_ms >= PATIENCE_MS)
                 return true;
         /* No stop follows such a deadline, so nothing justifies a loss. */
-        if (f->may_decline)
+        if (!stop_deadline_forces(f->at_limit))
                 return false;
         /* Even a late drain gives a healthy successor its chance, which takes milliseconds. */
         return f->deadline_ms > 0 && f->now_ms >= f->deadline_ms - DEADLINE_MARGIN_MS &&

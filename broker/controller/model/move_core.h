@@ -19,6 +19,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "stop/terms.h"
+
 #define MOVE_UNKNOWN ((int64_t)-1)
 
 enum move_state { MOVE_NONE, MOVE_HELD, MOVE_POLLING, MOVE_LAGGING, MOVE_READY };
@@ -37,16 +39,15 @@ struct move {
 
 struct move_facts {
         int32_t successor, leader_epoch;
-        bool supported;      /* false: the leader is Apache Kafka */
-        int64_t deadline_ms; /* of the drain that wants the move; 0: none */
-        bool may_decline; /* at that deadline, its caller withdraws the drain instead of stopping the leader
-                           */
-        bool signalled;   /* the leader has received SIGTERM */
-        bool overruled;   /* an operator has forced that drain */
-        bool sick;        /* the leader is replaced because its log is damaged or its disk is full */
-        bool unverified;  /* the successor is, since a crash, and the leader is not */
-        bool cut_off;     /* the successor reports that it cannot reach the leader */
-        bool unheard;     /* the successor has not responded to the controller just now */
+        bool supported;         /* false: the leader is Apache Kafka */
+        int64_t deadline_ms;    /* of the drain that wants the move; 0: none */
+        enum at_limit at_limit; /* of that drain */
+        bool signalled;         /* the leader has received SIGTERM */
+        bool overruled;         /* an operator has forced that drain */
+        bool sick;              /* the leader is replaced because its log is damaged or its disk is full */
+        bool unverified;        /* the successor is, since a crash, and the leader is not */
+        bool cut_off;           /* the successor reports that it cannot reach the leader */
+        bool unheard;           /* the successor has not responded to the controller just now */
         int64_t now_ms;
 };
 

@@ -148,7 +148,8 @@ static void remove_waiter(struct znode_slot *s, int32_t broker)
 /* A shorter lease is for those who may lose interest (L8); a broker that went down comes back when it can. */
 static int64_t lease_of(const struct slot_holder *h, const struct slot_now *now)
 {
-        return h->state == SLOT_DRAINING && h->lease_ms > 0 ? MIN(h->lease_ms, now->lease_ms) : now->lease_ms;
+        return h->state == SLOT_DRAINING && h->terms.lease_ms > 0 ? MIN(h->terms.lease_ms, now->lease_ms)
+                                                                  : now->lease_ms;
 }
 
 static void lease_anew(struct slot_holder *h, const struct slot_now *now)
@@ -164,12 +165,29 @@ bool slot_raise_intent(struct znode_slot *s, int32_t broker, enum stop_intent in
         struct slot_holder *h = slot_holder_of(s, broker);
         struct slot_waiter *w = (struct slot_waiter *)slot_waiter_of(s, broker);
 
-        if (h && h->state == SLOT_DRAINING && h->intent < intent)
-                h->intent = intent;
+        if (h && h->state == SLOT_DRAINING && h->terms.intent < intent)
+                h->terms.intent = intent;
         else if (w && w->intent < intent)
                 w->intent = intent;
         else
                 return false;
+        return true;
+}
+
+bool slot_limit_differs(const struct slot_holder *h, const struct stop_terms *t)
+{
+        return t->deadline_ms > 0 &&
+               stop_deadline_forces(t->at_limit) != stop_deadline_forces(h->terms.at_limit);
+}
+
+bool slot_set_limit(struct znode_slot *s, int32_t broker, const struct stop_terms *t)
+{
+        struct slot_holder *h = slot_holder_of(s, broker);
+
+        if (!h || h->state != SLOT_DRAINING || !slot_limit_differs(h, t))
+                return false;
+        h->terms.at_limit = t->at_limit;
+        h->terms.deadline_ms = t->deadline_ms;
         return true;
 }
 
@@ -188,7 +206,7 @@ static void note_waiter(struct znode_slot *s, const struct slot_ask *a, const st
                 *w = (struct slot_waiter){.broker = a->broker,
                                           .epoch = a->epoch,
                                           .since_ms = now->wall_ms,
-                                          .intent = a->intent,
+                                          .intent = a->terms.intent,
                                           .asked_ms = now->mono_ms};
         }
         w->last_ms = now->mono_ms;
@@ -204,7 +222,7 @@ static bool asks_to_stop(struct znode_slot *s, int32_t broker, int64_t epoch, co
 
         if (h && h->state == SLOT_DRAINING && h->epoch == epoch) {
                 *ret_ms = h->asked_ms;
-                return h->intent == STOP_INTENT_STOP;
+                return h->terms.intent == STOP_INTENT_STOP;
         }
         if (!w || w->epoch != epoch || now->mono_ms - w->last_ms > SLOT_PATIENCE_MS)
                 return false;
@@ -225,10 +243,11 @@ static enum shutdown_finding find_shutdown(struct znode_slot *s, const struct sl
                 shutdown_add(&tally, &node);
         }
         for (const struct slot_holder *h = s->holders; h < s->holders + s->n_holders; h++)
-                shutdown_add(&tally, &(struct shutdown_node){.expected_back = h->state == SLOT_RETURNING ||
-                                                                              h->intent != STOP_INTENT_STOP,
-                                                             .stops = h->state == SLOT_DOWN,
-                                                             .asked_ms = h->asked_ms});
+                shutdown_add(&tally,
+                             &(struct shutdown_node){.expected_back = h->state == SLOT_RETURNING ||
+                                                                      h->terms.intent != STOP_INTENT_STOP,
+                                                     .stops = h->state == SLOT_DOWN,
+                                                     .asked_ms = h->asked_ms});
         return shutdown_judge(&tally);
 }
 
@@ -275,8 +294,7 @@ bool slot_may_share(const struct znode_slot *s, const struct slot_ask *a, const 
 
 static bool must_yield(const struct znode_slot *s, const struct slot_ask *a, const struct slot_now *now)
 {
-        int64_t left_ms =
-                a->deadline_ms > 0 && !a->may_decline ? MAX(a->deadline_ms - now->wall_ms, INT64_C(1)) : 0;
+        int64_t left_ms = a->terms.deadline_ms > 0 ? MAX(a->terms.deadline_ms - now->wall_ms, INT64_C(1)) : 0;
         int32_t ahead = 0;
 
         if (a->skips_queue || a->sharing.leaving)
@@ -284,7 +302,7 @@ static bool must_yield(const struct znode_slot *s, const struct slot_ask *a, con
         /* A script that has asked only once is not waiting for its turn. */
         for (size_t i = 0; i < s->n_waiting && s->waiting[i].broker != a->broker; i++)
                 ahead += s->waiting[i].last_ms > s->waiting[i].asked_ms;
-        return queue_must_yield(ahead, now->mono_ms - s->last_held_ms, left_ms);
+        return queue_must_yield(ahead, now->mono_ms - s->last_held_ms, a->terms.at_limit, left_ms);
 }
 
 static enum stop_cause find_holders_cause(const struct znode_slot *s, const struct slot_holder *own,
@@ -345,7 +363,7 @@ static enum slot_verdict grant(struct znode_slot *s, const struct slot_ask *a, c
         const struct slot_waiter *w = slot_waiter_of(s, a->broker);
         struct slot_holder *h = slot_holder_of(s, a->broker);
         int64_t asked_ms = w ? w->asked_ms : now->mono_ms;
-        enum stop_intent intent = w ? MAX(w->intent, a->intent) : a->intent;
+        enum stop_intent intent = w ? MAX(w->intent, a->terms.intent) : a->terms.intent;
         bool concurrent = slot_may_share(s, a, now);
         bool admits_rack = a->sharing.max_holders > 1 && !host_stop_is_shared(&a->host);
 
@@ -357,15 +375,13 @@ static enum slot_verdict grant(struct znode_slot *s, const struct slot_ask *a, c
         *h = (struct slot_holder){.broker = a->broker,
                                   .epoch = a->epoch,
                                   .state = SLOT_DRAINING,
-                                  .intent = intent,
+                                  .terms = a->terms,
                                   .concurrent = concurrent,
                                   .since_ms = now->wall_ms,
-                                  .deadline_ms = a->deadline_ms,
-                                  .may_decline = a->may_decline,
-                                  .lease_ms = a->lease_ms,
                                   .leaders = a->leaders,
                                   .asked_ms = asked_ms,
                                   .missing = -1};
+        h->terms.intent = intent;
         copy_text(h->drain_id, a->drain_id);
         copy_text(h->reason, a->reason);
         copy_text(h->rack, admits_rack ? a->sharing.rack : NULL);
@@ -503,7 +519,7 @@ bool slot_follow_return(struct slot_holder *h, const struct slot_peer *p, const 
         /* Rolls, evictions and systemd declare a restart, and retry while the slot is held. A script that
          * declares none may request its next drain only once, as soon as this broker is in sync. */
         if (policy.leaders_ms < 0)
-                policy.leaders_ms = h->intent == STOP_INTENT_RESTART ? SLOT_LEADERS_MS : 0;
+                policy.leaders_ms = h->terms.intent == STOP_INTENT_RESTART ? SLOT_LEADERS_MS : 0;
         /* An operator undoes a drain to free the slot, and a broker that kept running has nothing to prove.
          */
         if (h->undone)
@@ -647,11 +663,10 @@ void slot_requeue(struct znode_slot *s, int32_t broker, const struct slot_now *n
         const struct slot_holder *h = slot_holder_of(s, broker);
 
         assert(h && h->state == SLOT_DRAINING);
-        note_waiter(
-                s,
-                &(struct slot_ask){
-                        .broker = broker, .epoch = h->epoch, .drain_id = h->drain_id, .intent = h->intent},
-                now);
+        note_waiter(s,
+                    &(struct slot_ask){
+                            .broker = broker, .epoch = h->epoch, .drain_id = h->drain_id, .terms = h->terms},
+                    now);
         remove_holder(s, (size_t)(h - s->holders));
 }
 

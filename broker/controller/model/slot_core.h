@@ -61,11 +61,8 @@ struct slot_ask {
         int64_t epoch;
         int64_t named_epoch;                          /* the one that the request names, -1: none */
         const char *drain_id, *reason, *requested_by; /* the id is not empty */
-        int64_t deadline_ms;
-        bool may_decline;
-        int64_t lease_ms; /* while it drains; 0, or longer than everybody's: everybody's */
+        struct stop_terms terms; /* a lease that is longer than the default counts as the default */
         int32_t leaders;
-        enum stop_intent intent;
         bool replace;        /* take it from whoever holds it; a reason is given */
         bool cluster_stop;   /* all of the cluster is being stopped */
         bool beside;         /* it stops in any case: beside whoever holds it, rather than not at all */
@@ -107,6 +104,10 @@ enum slot_verdict slot_take(struct znode_slot *s, const struct slot_ask *a, cons
                             const struct slot_holder **ret_holder);
 /* Raises the intent of @broker's current request, granted or waiting, to @intent. True: @s changed. */
 bool slot_raise_intent(struct znode_slot *s, int32_t broker, enum stop_intent intent);
+/* Whether @t has a deadline that may cost records although that of @h may not, or the reverse. */
+bool slot_limit_differs(const struct slot_holder *h, const struct stop_terms *t);
+/* Gives the draining holder @broker the deadline of @t in that case. True: @s has changed. */
+bool slot_set_limit(struct znode_slot *s, int32_t broker, const struct stop_terms *t);
 /* Follow what brokers and the clock did. True: @s has changed in a way that is to be written. */
 bool slot_settle(struct znode_slot *s, const struct slot_peer *peers, size_t n_peers,
                  const struct slot_now *now);

@@ -6,7 +6,7 @@
 #include "cli/common/verbs.h"
 #include "cli/drain/document_print.h"
 #include "cli/drain/forecast_print.h"
-#include "core/wait_core.h"
+#include "stop/wait_core.h"
 #include "driver/check_facts_core.h"
 
 struct options {
@@ -66,7 +66,7 @@ static const struct {
 static int load_budget(const struct cli_verb *self, struct options *o)
 {
         cleanup_with(target_done) struct target t = {0};
-        struct drain_terms terms;
+        struct stop_terms terms;
 
         if (!target_file(&o->where.target, TARGET_QUERY))
                 return 0;
@@ -74,11 +74,11 @@ static int load_budget(const struct cli_verb *self, struct options *o)
                 return -1;
         if (t.match != CLUSTER_SAME || (t.config.broker_id >= 0 && t.config.broker_id != o->broker))
                 return 0; /* it is another broker's limit */
-        terms = wait_terms_of_hook(&t.config.limits, t.config.deadline_policy,
-                                   getenv("KUBERNETES_SERVICE_HOST") ? BOUND_PLATFORM : BOUND_NONE);
-        terms.elastic &= o->deadline_ms == 0;
-        o->outlasts_deadline = terms.blocks || terms.elastic || t.config.deadline_policy == DRAIN_HOLD;
-        o->deadline_ms = wait_deadline_ms(&t.config.limits, o->deadline_ms);
+        terms = stop_plan(getenv("KUBERNETES_SERVICE_HOST") ? BY_POD_HOOK : BY_SERVICE,
+                          &(struct stop_options){.deadline_ms = o->deadline_ms}, &t.config.limits)
+                        .terms;
+        o->outlasts_deadline = terms.at_limit == LIMIT_NONE || terms.progress_extends;
+        o->deadline_ms = terms.deadline_ms;
         return 0;
 }
 

@@ -72,7 +72,7 @@ static bool has_cause(const struct document *response)
 static int request_and_wait(const char *verb, const struct options *o, struct document *last)
 {
         const struct passwd *user = getpwuid(getuid());
-        struct stop_request ask = {.lease_ms = MAX(o->for_ms, INT64_C(0))};
+        struct stop_request ask = {.terms.lease_ms = MAX(o->for_ms, INT64_C(0))};
         struct driver_request request = {.op = o->undo ? DRIVER_DEMOTE_UNDO : DRIVER_DEMOTE,
                                          .broker = o->broker,
                                          .ask = &ask,

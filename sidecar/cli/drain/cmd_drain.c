@@ -10,7 +10,7 @@
 #include "base/json_get.h"
 #include "base/parse.h"
 #include "base/slog.h"
-#include "base/text.h"
+
 #include "cli/common/admin_ask.h"
 #include "cli/common/kafka_user.h"
 #include "cli/drain/drain_session.h"
@@ -212,14 +212,17 @@ static void fill_session(const struct options *o, const struct sidecar_config *c
                 .broker = o->broker,
                 .named = !by_systemd && o->needs_broker,
                 .socket = o->socket ? o->socket : config->control_socket,
-                .request = {.epoch = DRAIN_UNKNOWN,
-                            .deadline_ms = o->deadline_ms,
-                            .replace = o->force,
-                            .force = o->force,
-                            .cluster_stop = o->cluster_shutdown,
-                            .before_stop = by_systemd || o->before_stop,
-                            .local_stop = by_systemd,
-                            .main_pid = o->subject.pid},
+                .caller = by_systemd       ? BY_SERVICE
+                          : o->before_stop ? BY_SCRIPT
+                                           : BY_OPERATOR,
+                .deadline_ms = o->deadline_ms,
+                .main_pid = o->subject.pid,
+                .reason = o->reason
+                                  ?: by_systemd ? "systemd stop"
+                                                : "",
+                .requested_by = by_systemd ? "systemd" : "stepdown drain",
+                .force = o->force,
+                .cluster_stop = o->cluster_shutdown,
                 .restart = o->restart,
                 .config_path = by_systemd && !o->target.endpoints && !o->target.bootstrap
                                        ? target_file(&o->target, TARGET_HOOK)
@@ -229,13 +232,6 @@ static void fill_session(const struct options *o, const struct sidecar_config *c
                 .live = !by_systemd && !o->json && terminal_is_live(STDERR_FILENO),
                 .progress_lines = !by_systemd && !o->json,
         };
-        stop_request_describe(&ret->request,
-                              o->reason
-                                      ?: by_systemd ? "systemd stop"
-                                                    : "",
-                              by_systemd ? "systemd" : "stepdown drain");
-        text_copy(ret->request.invocation_id, sizeof(ret->request.invocation_id),
-                  getenv("INVOCATION_ID") ?: "");
 }
 
 /* Only the hook knows that its unit's job was cancelled, and it reports that in the unit's status. */
@@ -317,32 +313,32 @@ static enum host_scope host_scope_of(const struct options *o, const struct sidec
 static int do_drain(const struct options *o, const struct sidecar_config *config, struct drain_status *st)
 {
         struct drain_session_options session;
-        bool by_sidecar;
+        bool by_systemd = under_exec_stop(), by_sidecar;
         int r;
 
         fill_session(o, config, &session);
-        session.request.host = host_scope_of(o, config);
-        if (!session.request.local_stop)
+        session.host = host_scope_of(o, config);
+        if (!by_systemd)
                 slog_set_default_level(SLOG_ERROR); /* who asks is answered below */
-        if (session.request.local_stop && o->wait && !o->undo && getenv("INVOCATION_ID"))
+        if (by_systemd && o->wait && !o->undo && getenv("INVOCATION_ID"))
                 record_begin(o, config);
         r = drain_session_run(&session, config, st, &by_sidecar);
         if (r == -EDESTADDRREQ)
                 return cli_fail(CLI_USAGE, "drain", "specify the broker with --broker N");
         if (r < 0) {
                 (void)fprintf(stderr, "stepdown drain: %s\n", strerrordesc_np(-r));
-                if (session.request.local_stop && o->wait)
+                if (by_systemd && o->wait)
                         record_none(o->result_file ? o->result_file : config->result_file, "failed");
                 return CLI_FAILED;
         }
         if (o->wait && !o->undo)
-                write_result(o, config, session.request.local_stop, st);
+                write_result(o, config, by_systemd, st);
         /* Under systemd the journal has it as an event, and the unit's status shows it. */
-        if (!session.request.local_stop || o->json)
+        if (!by_systemd || o->json)
                 print_status(o, st);
-        if (!session.request.local_stop && !o->json)
+        if (!by_systemd && !o->json)
                 print_details(st, config, by_sidecar);
-        if (!session.request.local_stop && exit_status(o, st) == CLI_UNAVAILABLE && o->hint[0])
+        if (!by_systemd && exit_status(o, st) == CLI_UNAVAILABLE && o->hint[0])
                 (void)fprintf(stderr, "stepdown drain: no response%s\n", o->hint);
         if (session.live && goes_on(st) && st->broker >= 0)
                 (void)fprintf(stderr,

@@ -15,8 +15,8 @@
 #include "base/signals.h"
 #include "base/slog.h"
 #include "cli/common/terminal.h"
+#include "cli/drain/caller.h"
 #include "cli/drain/pod_fate.h"
-#include "cli/drain/stop_terms.h"
 #include "drain/drain_record.h"
 #include "drain/drain_run.h"
 #include "io/json_lines.h"
@@ -39,7 +39,6 @@ struct session {
         struct systemd_jobs jobs;
         enum pod_fate fate;
         struct stop_request request;
-        struct drain_params params;
         struct loop *loop;
         struct json_conn *sidecar; /* NULL: we do the work, or nobody does yet */
         struct drain_run *run;
@@ -105,7 +104,7 @@ static bool is_enough(const struct session *s, const struct drain_status *st)
         if (s->o->wait || s->o->undo)
                 return false;
         if (drain_phase_is_waiting(st->state)) /* these end the wait with the next request */
-                return !s->request.force && !s->request.cluster_stop;
+                return !stop_is_overruled(&s->request);
         if (s->run && driver_has(s->config->broker_kind, DRIVER_NEEDS_UPKEEP))
                 return false; /* no other process would continue it */
         return st->state == DRAIN_DRAINING || st->state == DRAIN_CONFIRMING;
@@ -128,10 +127,11 @@ static void see(struct session *s, const struct drain_status *st)
         st = &s->last;
         drain_record_change(&s->record, st, from);
         show_progress(s, st);
-        if (s->request.local_stop && st->state != from)
+        if (stop_is_local(&s->request) && st->state != from)
                 notify_stop(s);
         /* systemd cannot cancel a stop, so the end of the hook would let an unsafe one through. */
-        s->starts_again = st->state == DRAIN_ABORTED && s->params.terms.blocks && s->request.local_stop;
+        s->starts_again = st->state == DRAIN_ABORTED && s->request.terms.at_limit == LIMIT_NONE &&
+                          stop_is_local(&s->request);
         if (s->starts_again)
                 ask_again_later(s);
         else if (is_enough(s, st))
@@ -145,9 +145,9 @@ static void see_verdict(struct session *s, enum drain_phase verdict, enum drain_
 
         if (drain_phase_is_ended(st.state) && !s->starts_again)
                 return;
-        st.before_stop =
-                !s->request.terms.declines && (st.before_stop || (s->request.before_stop && !s->o->undo));
-        st.terms.blocks = false;
+        st.before_stop = !stop_may_withdraw(&s->request) &&
+                         (st.before_stop || (s->request.before_stop && !s->o->undo));
+        st.is_held = false;
         st.state = verdict;
         st.why = why;
         text_copy(st.message, sizeof(st.message), drain_why_text(why));
@@ -171,7 +171,7 @@ static int on_silence(struct loop *l, void *userdata)
         (void)l;
         /* A sidecar that resumes would withdraw the drain of a caller that has left, and so release the slot
          * during the restart. Only its exit proves that it cannot, and such a caller is free to wait. */
-        if (s->request.terms.declines && !s->withdraws)
+        if (stop_may_withdraw(&s->request) && !s->withdraws)
                 (void)fprintf(stderr,
                               "%sWaiting for the sidecar, which is not responding. If you kill it, this "
                               "command continues without it.\n",
@@ -187,7 +187,7 @@ static void ask_again_later(struct session *s)
 {
         loop_timer_disarm(s->silence);
         loop_timer_arm(s->again, ASK_AGAIN_MS, 0);
-        if (s->request.local_stop)
+        if (stop_is_local(&s->request))
                 notify_extend(); /* it takes seconds, and there is no status yet that says so */
 }
 
@@ -227,7 +227,7 @@ static struct stop_request current_request(const struct session *s)
         /* the sidecar's, if it got as far as to name one */
         text_copy(r.drain_id, sizeof(r.drain_id), s->starts_again ? "" : s->last.drain_id);
         r.proof = s->last.proof;
-        r.deadline_ms = wait_left_ms(&s->params, clock_mono_ms() - s->started_ms);
+        r.terms.deadline_ms = stop_plan_left_ms(&r.terms, clock_mono_ms() - s->started_ms);
         return r;
 }
 
@@ -340,7 +340,7 @@ static int on_tick(struct loop *l, void *userdata)
         (void)l;
         if (s->run)
                 s->last = *drain_run_status(s->run);
-        if (s->request.local_stop)
+        if (stop_is_local(&s->request))
                 notify_stop(s);
         if (!s->announced && clock_mono_ms() - s->started_ms >= ANNOUNCE_MS && getenv("INVOCATION_ID") &&
             !s->jobs.host_goes_down && drain_status_stop_waits(&s->last)) {
@@ -354,7 +354,7 @@ static int on_tick(struct loop *l, void *userdata)
 /* The sidecar's own verdict at the same deadline comes first. */
 static void arm_watchdog(struct session *s)
 {
-        int64_t limit_ms = wait_watchdog_ms(&s->params, s->o->undo);
+        int64_t limit_ms = stop_plan_watchdog_ms(&s->config->limits, &s->request, s->o->undo);
 
         if (limit_ms == DRAIN_NEVER)
                 loop_timer_disarm(s->deadline);
@@ -362,21 +362,14 @@ static void arm_watchdog(struct session *s)
                 loop_timer_arm(s->deadline, limit_ms, 0);
 }
 
-static void set_terms(struct session *s)
-{
-        s->request = stop_terms_apply(s->o, s->config, s->jobs, s->fate);
-        sidecar_config_params(s->config, s->request.deadline_ms, &s->params);
-        s->params.terms = s->request.terms;
-}
-
 /* Requests the drain again, for a new job or configuration. */
 static void renew_terms(struct session *s)
 {
-        bool was_open = drain_terms_are_open(s->params.terms);
+        bool was_open = stop_terms_are_open(&s->request.terms);
 
-        set_terms(s);
+        s->request = caller_request(s->o, s->config, s->jobs, s->fate);
         /* A limit counts from the moment that it has begun to apply. */
-        if (was_open && !drain_terms_are_open(s->params.terms)) {
+        if (was_open && !stop_terms_are_open(&s->request.terms)) {
                 s->started_ms = clock_mono_ms();
                 s->limited_real_ms = clock_real_ms();
         }
@@ -401,9 +394,9 @@ static bool jobs_have_changed(struct session *s)
 /* Only a pod's own preStop hook asks, unless its options already state the intent. */
 static enum pod_fate read_fate(const struct drain_session_options *o, const struct sidecar_config *config)
 {
-        bool is_hook = o->wait && !o->undo && o->request.before_stop && o->broker < 0 && !o->named;
+        bool is_hook = o->wait && !o->undo && o->caller != BY_OPERATOR && o->broker < 0 && !o->named;
 
-        return is_hook && !o->restart && !o->request.cluster_stop ? pod_fate_read(config) : FATE_UNASKED;
+        return is_hook && !o->restart && !o->cluster_stop ? pod_fate_read(config) : FATE_UNASKED;
 }
 
 /* A pod that waits for its turn may lose its StatefulSet meanwhile. A failed read takes nothing back. */
@@ -462,8 +455,8 @@ static int on_review(struct loop *l, void *userdata)
 {
         int64_t began_ms = clock_mono_ms();
         struct session *s = userdata;
-        bool has_new_job = s->request.local_stop ? jobs_have_changed(s) : fate_has_changed(s);
-        bool needs_sidecar = s->last.terms.blocks || s->reloaded;
+        bool has_new_job = stop_is_local(&s->request) ? jobs_have_changed(s) : fate_has_changed(s);
+        bool needs_sidecar = s->last.is_held || s->reloaded;
 
         (void)l;
         loop_timer_arm(s->review, REVIEW_MS, 0);
@@ -502,7 +495,8 @@ static void on_signal(int signo, void *userdata)
 {
         struct session *s = userdata;
         /* A service or another operator may have joined the drain, which then is not ours to undo. */
-        bool is_ours = s->request.terms.declines && (s->last.terms.declines || s->last.state == DRAIN_IDLE);
+        bool is_ours = stop_may_withdraw(&s->request) &&
+                       (s->last.terms.at_limit == LIMIT_WITHDRAWS || s->last.state == DRAIN_IDLE);
 
         (void)signo;
         if (!is_ours || s->withdraws) {
@@ -511,7 +505,7 @@ static void on_signal(int signo, void *userdata)
         }
         s->withdraws = true;
         loop_timer_disarm(s->again);
-        loop_timer_arm(s->deadline, wait_watchdog_ms(&s->params, true), 0);
+        loop_timer_arm(s->deadline, stop_plan_watchdog_ms(&s->config->limits, &s->request, true), 0);
         if (s->run)
                 drain_run_withdraw(s->run);
         else
@@ -577,6 +571,7 @@ static void session_done(struct session *s)
 static void clear_status(struct drain_status *st, int32_t broker)
 {
         *st = (struct drain_status){.broker = broker, .controller = -1, .epoch = DRAIN_UNKNOWN};
+        st->terms.at_limit = LIMIT_REPORTS;
         st->remaining = st->initial = st->leaders = DRAIN_UNKNOWN;
 }
 
@@ -592,17 +587,17 @@ static void session_init(struct session *s, const struct drain_session_options *
                 .started_ms = clock_mono_ms(),
         };
         clear_status(&s->last, o->broker >= 0 || o->named ? o->broker : config->broker_id);
-        set_terms(s);
-        s->last.intent = s->request.intent;
+        s->request = caller_request(s->o, s->config, s->jobs, s->fate);
+        s->last.intent = s->request.terms.intent;
 }
 
 static int wait_for_verdict(struct session *s)
 {
-        bool may_change = s->request.local_stop && !s->o->undo && s->request.host != HOST_GOES_DOWN;
+        bool may_change = stop_is_local(&s->request) && !s->o->undo && s->request.host != HOST_GOES_DOWN;
         int r;
 
         loop_timer_arm(s->tick, 0, NOTIFY_PERIOD_MS);
-        if (drain_terms_are_open(s->params.terms) || may_change || s->fate != FATE_UNASKED)
+        if (stop_terms_are_open(&s->request.terms) || may_change || s->fate != FATE_UNASKED)
                 loop_timer_arm(s->review, REVIEW_MS, 0);
         arm_watchdog(s);
         r = ask_sidecar(s, s->o->undo ? "undo" : "drain");
@@ -624,9 +619,10 @@ int drain_session_run(const struct drain_session_options *o, const struct sideca
 
         if (!s)
                 return -ENOMEM;
-        if (o->request.local_stop)
+        if (o->caller == BY_SERVICE)
                 notify_extend(); /* first: TimeoutStopSec= may be as short as connecting takes */
-        session_init(s, o, config, o->request.local_stop ? systemd_pending_jobs() : (struct systemd_jobs){0},
+        session_init(s, o, config,
+                     o->caller == BY_SERVICE ? systemd_pending_jobs() : (struct systemd_jobs){0},
                      read_fate(o, config));
         if (o->config_path)
                 (void)stat(o->config_path, &s->config_file); /* otherwise the first review reads it */
@@ -634,7 +630,7 @@ int drain_session_run(const struct drain_session_options *o, const struct sideca
         if (r == 0)
                 /* A closed terminal ends the wait. Under systemd there is none, and SIGHUP asks a service to
                  * reload: `systemctl kill --signal=HUP` sends it to us, too, and must not cost the drain. */
-                r = signals_new(s->loop, o->request.local_stop ? SIGHUP : 0, on_signal, s, &s->signals);
+                r = signals_new(s->loop, o->caller == BY_SERVICE ? SIGHUP : 0, on_signal, s, &s->signals);
         if (r == 0)
                 r = watch_main_process(s);
         if (r == -ESRCH) {
@@ -651,7 +647,7 @@ int drain_session_run(const struct drain_session_options *o, const struct sideca
                 *ret_by_sidecar = s->sidecar != NULL;
         }
         session_done(s);
-        if (o->request.local_stop)
+        if (o->caller == BY_SERVICE)
                 notify_barrier();
         return r;
 }

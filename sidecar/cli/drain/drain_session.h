@@ -1,7 +1,7 @@
 /* One wait for a drain: by the sidecar while it is there, by ourselves when it is not (L6).
  *
  * The sidecar is asked over its socket; when it is absent, dead, silent or serves another broker, the same
- * drain id goes on in this process. A request whose terms decline waits for a silent one instead. Ends with a
+ * drain id goes on in this process. A caller that may withdraw waits for a silent one instead. Ends with a
  * verdict in every case. Runs its own loop on the calling thread. */
 #pragma once
 
@@ -12,8 +12,13 @@ struct drain_session_options {
         int32_t broker; /* -1: the configured one */
         bool named;     /* without one, and without a sidecar that knows its own: refuse with -EDESTADDRREQ */
         const char *socket; /* of the sidecar; "": do not ask it */
-        struct stop_request
-                request;         /* without intent and terms; with `local_stop`, systemd gets the status */
+        /* BY_SERVICE, whose status goes to systemd; BY_SCRIPT for any other command that precedes a stop; or
+         * the exact caller. caller.h refines the first two. */
+        enum stop_caller caller;
+        int64_t deadline_ms, main_pid; /* 0: none */
+        const char *reason, *requested_by;
+        enum host_scope host;
+        bool force, cluster_stop;
         bool restart;            /* the caller has said that the broker starts again */
         const char *config_path; /* a service's stop follows the changes of this file; may be NULL */
         bool undo;               /* undo instead of drain */

@@ -11,7 +11,7 @@
 
 struct roll_drains {
         struct loop *loop;
-        struct sidecar_config config; /* shares the strings of the one it was made from */
+        const struct sidecar_config *config;
         const struct roll_options *options;
         struct roll_record *record;
         const struct roll_backend_events *events;
@@ -173,11 +173,9 @@ static void fill_job(const struct work *w, struct stop_request *ret)
 
         (void)snprintf(reason, DRAIN_TEXT_MAX, "rolling restart %s%s%.150s", w->drains->record->id,
                        o->reason ? ": " : "", o->reason ? o->reason : "");
-        *ret = (struct stop_request){.intent = STOP_INTENT_RESTART,
-                                     .before_stop = true,
-                                     .unattended = o->job != NULL,
-                                     .epoch = DRAIN_UNKNOWN,
-                                     .deadline_ms = o->deadline_ms};
+        *ret = stop_plan(o->job ? BY_ROLL_JOB : BY_ROLL,
+                         &(struct stop_options){.deadline_ms = o->deadline_ms, .intent = STOP_INTENT_RESTART},
+                         &w->drains->config->limits);
         stop_request_describe(ret, reason, "stepdown roll");
 }
 
@@ -206,7 +204,7 @@ static int begin(struct roll_drains *d, struct work *w)
 
         r = loop_add_timer(d->loop, on_over, w, &w->over);
         if (r == 0)
-                r = drain_run_new(d->loop, &d->config, on_change, w, &w->run);
+                r = drain_run_new(d->loop, d->config, on_change, w, &w->run);
         if (r < 0)
                 return r;
         drain_run_set_broker(w->run, w->id);
@@ -252,15 +250,11 @@ int roll_drains_new(struct loop *loop, const struct sidecar_config *config,
         if (!d)
                 return -ENOMEM;
         *d = (struct roll_drains){.loop = loop,
-                                  .config = *config,
+                                  .config = config,
                                   .options = options,
                                   .record = record,
                                   .events = events,
                                   .progress = progress};
-        /* A drain that does not end in time is no reason to stop the broker all the same: nobody has to (L4).
-         */
-        d->config.deadline_policy = DRAIN_ABORT;
-        d->config.unsafe_policy = DRAIN_UNSAFE_WAIT;
         list_init(&d->works);
         *ret = d;
         return 0;

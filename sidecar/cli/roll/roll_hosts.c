@@ -8,7 +8,7 @@
 #include "base/json_get.h"
 #include "base/list.h"
 #include "cli/roll/roll_backend.h"
-#include "core/drain_evidence_core.h"
+#include "stop/drain_evidence_core.h"
 
 struct hosts {
         struct roll_backend base;

@@ -285,7 +285,7 @@ static int put(struct step *s)
         struct broker_demotion d = {.broker = s->broker,
                                     .leaving = s->request->leaving,
                                     .since_ms = SLOT_NOW,
-                                    .duration_ms = ask->lease_ms};
+                                    .duration_ms = ask->terms.lease_ms};
         /* A notice protects the other brokers' stops even if no leader may be moved. */
         int r = d.leaving ? GO_ON : step_require(s, STEP_MAY_ALTER);
 

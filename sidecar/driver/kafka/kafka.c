@@ -84,7 +84,8 @@ static void copy_reply(struct worker_reply *to, const struct worker_reply *from)
  * verdict. */
 static int run_with_fresh_view(struct kafka *k, int64_t began_ms)
 {
-        bool waits = k->request->ask && k->request->ask->queues && !k->request->ask->force;
+        bool waits =
+                k->request->ask && k->request->attempt.queues && k->request->ask->terms.force == FORCE_NONE;
         int64_t received = kpool_received_bytes(k->pool);
         int r;
 

@@ -11,7 +11,7 @@ static enum view_need need_of_drain(const struct step *s)
         if (step_active_drain(s, s->broker))
                 return VIEW_RECENT;
         /* A gate takes no place in the queue, but a cluster has few gates. */
-        if (!ask->queues && !s->request->local_stop)
+        if (!s->request->attempt.queues && !s->request->local_stop)
                 return VIEW_RECENT;
         return step_is_next(s) ? VIEW_RECENT : VIEW_RELAXED;
 }

@@ -319,8 +319,9 @@ static int64_t epoch_for(const struct step *s)
 {
         const struct stop_request *ask = s->request->ask;
 
-        return ask && !ask->renew_only && ask->epoch >= 0 ? ask->epoch
-                                                          : slot_node_of(s->slot, s->broker).epoch;
+        return ask && !s->request->attempt.renew_only && ask->epoch >= 0
+                       ? ask->epoch
+                       : slot_node_of(s->slot, s->broker).epoch;
 }
 
 static json_t *text_json(const char *text)

@@ -433,7 +433,7 @@ static int restore(struct step *s)
 static int return_leaders(struct step *s)
 {
         const struct driver_request *q = s->request;
-        bool stops = q->op == DRIVER_DRAIN_START || (q->op == DRIVER_DRAIN_POLL && !q->ask->renew_only);
+        bool stops = q->op == DRIVER_DRAIN_START || (q->op == DRIVER_DRAIN_POLL && !q->attempt.renew_only);
 
         /* After a restoration the view is outdated. */
         if (s->access != SLOT_READ || s->did[STEP_RESTORE] || s->did[STEP_WRITE_RELEASE])
@@ -729,7 +729,7 @@ static int dispatch(struct step *s)
         case DRIVER_DRAIN_POLL:
                 return step_drain(s);
         case DRIVER_DRAIN_UNDO:
-                return s->request->ask && s->request->ask->terms.declines ? withdraw(s) : undo(s);
+                return s->request->attempt.withdraws ? withdraw(s) : undo(s);
         case DRIVER_RESTARTED:
                 return restarted(s);
         case DRIVER_UPKEEP:

@@ -50,7 +50,7 @@ static bool is_forced(const struct step *s)
 {
         const struct slot_drain *h = own_drain(s);
 
-        if (s->request->ask && s->request->ask->force && !s->request->ask->hurried)
+        if (s->request->ask && stop_terms_waive_safety(&s->request->ask->terms))
                 return true;
         return h && h->forced && !is_earlier_stop(s, h);
 }
@@ -58,8 +58,8 @@ static bool is_forced(const struct step *s)
 /* Near the deadline a demotion moves what it can. A stop that moves nothing has no reason to hurry. */
 static bool is_hurried(const struct step *s)
 {
-        return ask_of(s)->hurried && wants_demotion(s) && s->view->controller_available &&
-               s->access == SLOT_READ;
+        return ask_of(s)->terms.force == FORCE_BY_DEADLINE && wants_demotion(s) &&
+               s->view->controller_available && s->access == SLOT_READ;
 }
 
 static struct step_reply state_reply(enum step_state state)
@@ -101,7 +101,7 @@ static struct ruling rule(struct step *s, bool may_hurry)
         return stop_ruling(&facts,
                            (struct stop_policy){.forced = is_forced(s) || (may_hurry && is_hurried(s)),
                                                 .ignores_holders = ask_of(s)->replace,
-                                                .strict = ask_of(s)->strict});
+                                                .strict = s->request->attempt.strict});
 }
 
 /* Whether the grant of @h has replaced the node's previous one, from which it had not returned. */
@@ -150,7 +150,7 @@ static int obey(struct step *s, struct ruling ruling)
         if (!must_release(s, ruling.cause))
                 return step_keep_place(s);
         slot_release(s->slot, own_drain(s), SLOT_REJECTED);
-        if (ask_of(s)->queues)
+        if (s->request->attempt.queues)
                 step_take_place(s);
         return step_commit(s, s->reply);
 }
@@ -193,7 +193,7 @@ static bool force_has_waited(struct step *s)
 
         if (c->force_waits_until_ms == 0)
                 c->force_waits_until_ms =
-                        s->began_ms + MIN(ask_of(s)->deadline_ms / 3, (int64_t)FORCE_WAIT_MS);
+                        s->began_ms + MIN(ask_of(s)->terms.deadline_ms / 3, (int64_t)FORCE_WAIT_MS);
         return s->now_ms >= c->force_waits_until_ms;
 }
 
@@ -254,7 +254,7 @@ static int join_shutdown(struct step *s)
 {
         bool spreads = s->now_ms < s->client->shutdown.began_ms + ANNOUNCE_MS;
 
-        if (spreads && !ask_of(s)->hurried && !is_forced(s))
+        if (spreads && ask_of(s)->terms.force != FORCE_BY_DEADLINE && !is_forced(s))
                 return wait_for(s, CAUSE_SHUTDOWN_SPREADS, GAP_NONE);
         return reply_shutdown(s, (struct late_facts){0});
 }
@@ -306,7 +306,7 @@ static int note_stop(struct step *s)
         const struct stop_request *ask = ask_of(s);
         struct step_client *c = s->client;
 
-        if (!ask->before_stop || ask->intent != STOP_INTENT_STOP || s->access != SLOT_READ)
+        if (!ask->before_stop || ask->terms.intent != STOP_INTENT_STOP || s->access != SLOT_READ)
                 return GO_ON;
         if (!s->did[STEP_WRITE_STOP]) {
                 if (strcmp(c->noted_stop, ask->drain_id) == 0)
@@ -396,16 +396,17 @@ static int prepare(struct step *s)
 
 static int64_t lease_for(const struct step *s)
 {
-        return ask_of(s)->lease_ms > 0 ? MIN(ask_of(s)->lease_ms, s->client->lease_ms) : s->client->lease_ms;
+        return ask_of(s)->terms.lease_ms > 0 ? MIN(ask_of(s)->terms.lease_ms, s->client->lease_ms)
+                                             : s->client->lease_ms;
 }
 
 static void renew(struct step *s, struct slot_drain *h)
 {
         h->renewed_ms = SLOT_NOW;
         h->lease_ms = MAX(h->lease_ms, lease_for(s));
-        if (ask_of(s)->renew_only)
+        if (s->request->attempt.renew_only)
                 return;
-        h->intent = MAX(h->intent, (int32_t)ask_of(s)->intent);
+        h->intent = MAX(h->intent, (int32_t)ask_of(s)->terms.intent);
         h->forced = is_forced(s);
         h->settle_ms = MAX(h->settle_ms, s->client->back.settle_ms);
         h->leaders_wait_ms = MAX(h->leaders_wait_ms, s->client->back.leaders_ms);
@@ -464,7 +465,8 @@ static enum stop_gap gap_for_history(const struct step *s, struct ruling ruling)
                                         .is_fenced = step_shows_fencing(s),
                                         .runs_unregistered = step_stops_unregistered(s)};
 
-        proof_note(&e.proof, &now, ask_of(s)->queues ? ask_of(s)->last_leaders : PROOF_UNKNOWN);
+        proof_note(&e.proof, &now,
+                   s->request->attempt.queues ? s->request->attempt.last_leaders : PROOF_UNKNOWN);
         return stop_outcome_of(&e).gap;
 }
 
@@ -500,7 +502,7 @@ static int fall_back(struct step *s, enum step_action failed)
         const struct step_reply error = {.kind = REPLY_ERROR, .failed = failed};
         struct slot_drain *h = own_drain(s);
 
-        if (ask_of(s)->renew_only)
+        if (s->request->attempt.renew_only)
                 return step_reply(s, error);
         if (ask_of(s)->before_stop)
                 return h ? give_verdict(s, STATE_CLEARED) : go_without_slot(s);
@@ -554,10 +556,11 @@ static int begin_batch(struct step *s, struct slot_drain *h)
                 return GO_ON;
         /* Those orders stay until their broker is back, so SIGTERM moves the leaders of a concurrent stop. */
         if (slot->has_orders && slot->orders_broker != s->broker && slot_held_by(slot, slot->orders_broker) &&
-            ask_of(s)->before_stop && !ask_of(s)->renew_only)
+            ask_of(s)->before_stop && !s->request->attempt.renew_only)
                 return give_verdict(s, STATE_CLEARED);
         /* They also stay while it is behind, for which only an operator's drain waits. */
-        if (step_defers_restore(s) && (ask_of(s)->before_stop || is_forced(s)) && !ask_of(s)->renew_only)
+        if (step_defers_restore(s) && (ask_of(s)->before_stop || is_forced(s)) &&
+            !s->request->attempt.renew_only)
                 return give_verdict(s, STATE_CLEARED);
         /* Changing the same partitions would make another broker's saved orders unrecognizable. */
         if (slot->has_orders && slot->orders_broker != s->broker)
@@ -657,7 +660,8 @@ static int advance(struct step *s)
 {
         struct slot_drain *h = own_drain(s);
         /* Behind a rival the ruling is to wait, so a long queue need not query the brokers' settings. */
-        bool only_waits = step_rival(s, s->broker) && !ask_of(s)->replace && !ask_of(s)->awaits_records_check;
+        bool only_waits =
+                step_rival(s, s->broker) && !ask_of(s)->replace && !s->request->attempt.awaits_records_check;
         struct ruling ruling;
         bool may = true;
         int r = only_waits ? GO_ON : assess(s);
@@ -766,5 +770,5 @@ int step_drain(struct step *s)
 {
         if (s->did[STEP_WRITE_ORDERS] == STEP_OK)
                 return finish_batch(s);
-        return ask_of(s) && !ask_of(s)->renew_only ? drive(s) : observe(s);
+        return ask_of(s) && !s->request->attempt.renew_only ? drive(s) : observe(s);
 }

@@ -98,10 +98,10 @@ static enum exit_finding judge(struct step *s, const struct exit_watch *w)
 {
         const struct stop_request *ask = s->request->ask;
         const struct exit_terms terms = {.budgets = s->client->budgets,
-                                         .only_dead = ask->only_dead,
+                                         .only_dead = s->request->attempt.only_dead,
                                          .is_gate = s->client->is_gate,
-                                         .restarts = ask->intent == STOP_INTENT_RESTART,
-                                         .is_stalled = ask->is_stalled};
+                                         .restarts = ask->terms.intent == STOP_INTENT_RESTART,
+                                         .is_stalled = s->request->attempt.is_stalled};
         enum exit_finding finding = exit_judge(w, &terms, s->now_ms);
 
         if (finding != FINDING_NO_EVIDENCE)
@@ -128,6 +128,7 @@ void step_add_exits(struct step *s, struct stop_facts *f)
         if (finding == FINDING_OPEN)
                 f->cure[exit_cause(seen.exit)] = STOP_WAIT_CATCH_UP;
         /* The client takes its own exit unless this cause holds. */
-        if (finding == FINDING_RISKS_RECORDS || (s->request->ask->awaits_records_check && risks_records(s)))
+        if (finding == FINDING_RISKS_RECORDS ||
+            (s->request->attempt.awaits_records_check && risks_records(s)))
                 f->cure[CAUSE_LAST_REPLICA] = STOP_WAIT_OFFLINE;
 }

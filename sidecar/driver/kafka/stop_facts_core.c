@@ -309,7 +309,7 @@ static void add_followers(const struct step *s, struct stop_facts *f)
         const struct stop_request *ask = s->request->ask;
 
         /* The stop follows its deadline in any case, and only a verdict reports the records. */
-        if (lack.successor && !(ask && ask->hurried && ask->before_stop))
+        if (lack.successor && !(ask && ask->terms.force == FORCE_BY_DEADLINE && ask->before_stop))
                 add_cause(f, CAUSE_UNREPLICATED);
         /* Kafka removes a stuck follower from the ISR only after replica.lag.time.max.ms. */
         if (lack.spare)
@@ -343,7 +343,7 @@ struct stop_facts step_facts(struct step *s)
         /* A check takes a first look before it has judged the stop, which must not end the evidence. */
         if (s->request->op == DRIVER_CHECK && !s->judged)
                 return f;
-        if (n && s->request->ask && s->request->ask->before_stop && !s->request->ask->renew_only)
+        if (n && s->request->ask && s->request->ask->before_stop && !s->request->attempt.renew_only)
                 step_add_exits(s, &f);
         return f;
 }

@@ -76,7 +76,8 @@ bool step_must_yield(const struct step *s)
                 freed_ms = MAX(freed_ms, slot_drain_is_open(d) ? time_now(s) : d->ended_ms);
         }
         return queue_must_yield(count_ahead(s, s->broker), time_now(s) - freed_ms,
-                                ask ? ask->deadline_ms : 0);
+                                ask ? ask->terms.at_limit : LIMIT_WITHDRAWS,
+                                ask ? ask->terms.deadline_ms : 0);
 }
 
 bool step_overtakes(const struct step *s, int32_t broker)
@@ -101,7 +102,7 @@ static bool would_disturb_holder(const struct step *s)
 
 static bool place_is_due(const struct step *s, const struct slot_node *own, int64_t place_ms)
 {
-        if (!has_place(s, own) || own->intent != (int32_t)s->request->ask->intent)
+        if (!has_place(s, own) || own->intent != (int32_t)s->request->ask->terms.intent)
                 return true;
         /* A place that lasts until the deadline needs no renewal. */
         if (time_now(s) + place_ms <= own->asked_ms + own->place_ms + SLACK_MS)
@@ -111,7 +112,7 @@ static bool place_is_due(const struct step *s, const struct slot_node *own, int6
 
 static int64_t place_ms_of(const struct stop_request *ask)
 {
-        return ask->deadline_ms > 0 ? MIN(ask->deadline_ms, (int64_t)PLACE_MS) : PLACE_MS;
+        return ask->terms.deadline_ms > 0 ? MIN(ask->terms.deadline_ms, (int64_t)PLACE_MS) : PLACE_MS;
 }
 
 void step_take_place(struct step *s)
@@ -121,7 +122,7 @@ void step_take_place(struct step *s)
         n->queued_ms = has_place(s, n) ? n->queued_ms : SLOT_NOW;
         n->asked_ms = SLOT_NOW;
         n->place_ms = place_ms_of(s->request->ask);
-        n->intent = s->request->ask->intent;
+        n->intent = s->request->ask->terms.intent;
 }
 
 int step_keep_place(struct step *s)
@@ -130,7 +131,7 @@ int step_keep_place(struct step *s)
         const struct slot_node own = slot_node_of(s->slot, s->broker);
         bool can_write = s->access == SLOT_READ && s->view->controller_available;
 
-        if (!ask->queues || !can_write || step_active_drain(s, s->broker))
+        if (!s->request->attempt.queues || !can_write || step_active_drain(s, s->broker))
                 return STEP_REPLY;
         if (!place_is_due(s, &own, place_ms_of(ask)) || would_disturb_holder(s))
                 return STEP_REPLY;

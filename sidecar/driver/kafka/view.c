@@ -483,7 +483,7 @@ int kafka_assess(struct kafka *k, struct kafka_node *n)
         r = kafka_load_min_isr(k, n->id);
         if (r == 0 && k->round->reads_all_lagging && k->round->view.controller_available)
                 r = kafka_load_reassignments(k);
-        if (r == 0 && ask && ask->is_stalled)
+        if (r == 0 && ask && k->request->attempt.is_stalled)
                 k->round->step.may_elect_others = kafka_may_elect_others(k, n->id);
         return r;
 }

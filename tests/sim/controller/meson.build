@@ -14,7 +14,8 @@ endforeach
 
 exe = executable('test_sim_controller', fake_zk_files,
     files('broker.c', 'control.c', 'failover.c', 'fake_host.c', 'faults.c', 'judge.c', 'lanes.c', 'network.c',
-          'operations.c', 'plan.c', 'replicas.c', 'schedule.c', 'stops.c', 'test_controller.c'),
+          'operations.c', 'plan.c', 'replicas.c', 'schedule.c', 'stops.c', 'test_controller.c',
+        '../../../sidecar/stop/plan_core.c'),
     link_args: virtual_time_args + unused_args,
     dependencies: [controller_dep, health_dep, replica_dep, cmocka_dep])
 test('sim/controller', exe, suite: 'sim', protocol: 'exitcode', timeout: 600,

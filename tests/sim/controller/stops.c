@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "operator.h"
+#include "stop/plan_core.h"
 #include "wire/error.h"
 
 #define POLL_MS     100
@@ -171,11 +172,35 @@ static void on_status(int16_t error, const struct drain_status *s, void *userdat
         call_respond(&q->call);
 }
 
+/* The judge knows which of these could have kept its broker running, whatever the plan says of them. */
+static enum stop_caller caller_of(const struct operation *o)
+{
+        static const enum stop_caller careful[] = {BY_ROLL, BY_ROLL_JOB, BY_EVICTION, BY_TURN};
+        static const enum stop_caller timed[] = {BY_REBOOT, BY_POWEROFF, BY_POD_HOOK, BY_PRESTOP};
+        size_t i = (size_t)o->began_ms % ARRAY_SIZE(careful);
+
+        return o->kind == OPERATION_DRAIN        ? careful[i]
+               : o->kind == OPERATION_TIMED_STOP ? timed[i]
+                                                 : BY_SERVICE;
+}
+
+static struct stop_terms terms_of(const struct operation *o)
+{
+        const struct stop_options given = {.deadline_ms = DEADLINE_MS,
+                                           .intent = STOP_INTENT_RESTART,
+                                           .force = o->is_forced ? FORCE_BY_OPERATOR : FORCE_NONE};
+        const struct wait_limits limits = {.stop_timeout_ms = DEADLINE_MS, .deadline_policy = DEADLINE_BLOCK};
+        struct stop_terms t = stop_plan(caller_of(o), &given, &limits).terms;
+
+        /* The deadline of a service keeps moving ahead. */
+        t.deadline_ms =
+                t.at_limit == LIMIT_NONE ? 0 : clock_real_ms() - time_ms + o->began_ms + t.deadline_ms;
+        return t;
+}
+
 static void ask_start(struct controller *c, struct request_to_controller *q)
 {
         const struct operation *o = q->operation;
-        int64_t deadline_ms = clock_real_ms() - time_ms + o->began_ms + DEADLINE_MS;
-        bool has_deadline = o->kind == OPERATION_TIMED_STOP || o->kind == OPERATION_DRAIN;
 
         /* A real hook names its broker's epoch, so a late request cannot drain the next process. */
         if (o->kind != OPERATION_DECLARE && has_died(o)) {
@@ -187,13 +212,10 @@ static void ask_start(struct controller *c, struct request_to_controller *q)
                                                        .broker_epoch = -1,
                                                        .drain_id = o->drain_id,
                                                        .reason = "a schedule",
-                                                       .intent = STOP_INTENT_RESTART,
-                                                       .deadline_ms = has_deadline ? deadline_ms : 0,
-                                                       .may_decline = o->kind == OPERATION_DRAIN,
+                                                       .terms = terms_of(o),
                                                        .cluster_stop = o->kind == OPERATION_SHUTDOWN ||
                                                                        o->kind == OPERATION_DECLARE,
-                                                       .force = o->is_forced,
-                                                       .overrule = o->is_forced,
+
                                                        .replace = o->is_forced},
                                on_status, q);
 }

@@ -2,7 +2,6 @@
 
 import http.client
 import json
-import ssl
 import subprocess
 import tempfile
 import time
@@ -14,6 +13,7 @@ from browser import PageChecks
 from certificates import Authority
 from clients.entry_points import EntryPoints
 from fakes.fake_nodes import FakeNodes
+from rigs.eviction_gate import evict
 
 DRIVERS = {"S": "stepdown", "K": "kafka", "R": "redpanda"}
 # With short.deadline at 0, a deadline of seconds behaves like the default one.
@@ -76,15 +76,7 @@ class DriverCase(PageChecks):
         return c.wait_for(f"{args} reports the expected state", holds, 120, 0.2)
 
     def evict(self, broker):
-        review = {"kind": "AdmissionReview", "apiVersion": "admission.k8s.io/v1", "request": {
-            "uid": "u", "operation": "CREATE", "resource": {"resource": "pods"}, "subResource": "eviction",
-            "namespace": "streams", "name": f"broker-{broker}"}}
-        context = ssl.create_default_context(cafile=self.ca.cert)
-        port = self.ports[self.gate_host or self.ids[0]][1]
-        connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=context)
-        self.addCleanup(connection.close)
-        connection.request("POST", "/v1/evictions", json.dumps(review))
-        return json.load(connection.getresponse())["response"]
+        return evict(self.ca, self.ports[self.gate_host or self.ids[0]][1], broker)
 
     def readiness(self, broker):
         connection = http.client.HTTPConnection("127.0.0.1", self.ports[broker][0], timeout=60)

@@ -336,7 +336,7 @@ static void ask_for_drain(struct cluster *c, struct drain_request *r, struct dra
 
         r->reason = "test";
         r->requested_by = "me";
-        r->force = !fixture_gate;
+        r->terms.force = fixture_gate ? FORCE_NONE : FORCE_BY_DEADLINE;
         controller_drain_start(cluster_active(c), r, on_drain, &d);
         gate_wait(&d.gate);
 }

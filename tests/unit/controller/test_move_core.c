@@ -103,6 +103,7 @@ static void a_move_is_forced_shortly_before_the_deadline(void **state)
 
         (void)state;
         f.deadline_ms = START_MS + 60000;
+        f.at_limit = LIMIT_STOPS;
         assert_int_equal(move_decide(&m, &f), MOVE_POLL);
         f.now_ms++;
         assert_int_equal(move_decide(&m, &f), MOVE_FORCE);
@@ -116,6 +117,7 @@ static void a_passed_deadline_still_gives_the_successor_a_chance(void **state)
 
         (void)state;
         f.deadline_ms = 1;
+        f.at_limit = LIMIT_STOPS;
         assert_int_equal(move_decide(&m, &f), MOVE_POLL);
 }
 
@@ -136,7 +138,8 @@ static void after_sigterm_a_move_waits_four_seconds_for_all_successors_together(
 
 static void nothing_forces_a_move_that_the_leader_has_not_confirmed(void **state)
 {
-        const struct move_facts hurries[] = {{0}, {.deadline_ms = 1}, {.signalled = true}, {.sick = true}};
+        const struct move_facts hurries[] = {
+                {0}, {.at_limit = LIMIT_STOPS, .deadline_ms = 1}, {.signalled = true}, {.sick = true}};
 
         (void)state;
         for (size_t i = 0; i < sizeof(hurries) / sizeof(hurries[0]); i++) {
@@ -179,8 +182,8 @@ static void the_wait_for_an_unverified_successor_is_bounded(void **state)
                 int64_t wait_ms;
         } cases[] = {
                 {{0}, 30000},
-                {{.deadline_ms = START_MS + 203000}, 100000},
-                {{.deadline_ms = HOUR_MS, .signalled = true}, 1000},
+                {{.at_limit = LIMIT_STOPS, .deadline_ms = START_MS + 203000}, 100000},
+                {{.at_limit = LIMIT_STOPS, .deadline_ms = HOUR_MS, .signalled = true}, 1000},
                 {{.sick = true}, 0},
         };
 
@@ -227,6 +230,7 @@ static void a_cut_off_successor_holds_up_writes_only_if_the_leader_must_go(void 
 
                 f.cut_off = true;
                 f.deadline_ms = START_MS;
+                f.at_limit = LIMIT_STOPS;
                 assert_int_equal(move_decide(&m, &f), MOVE_POLL);
                 assert_int_equal(move_decide(&m, &f), MOVE_WAIT);
                 assert_false(move_is_announced(&m));
@@ -272,7 +276,7 @@ static void no_move_is_forced_to_a_silent_successor_or_by_a_caller_that_may_decl
 
         (void)state;
         f.deadline_ms = START_MS;
-        f.may_decline = true;
+        f.at_limit = LIMIT_WITHDRAWS;
         assert_int_equal(move_decide(&m, &f), MOVE_POLL);
         f.signalled = f.unheard = true;
         assert_int_equal(move_decide(&m, &f), MOVE_WAIT);
@@ -287,7 +291,7 @@ static void no_hurry_forces_a_move_before_its_time(void **state)
                 int64_t missing;
         } cases[] = {
                 {{.signalled = true}, 7},
-                {{.deadline_ms = 1}, 7},
+                {{.at_limit = LIMIT_STOPS, .deadline_ms = 1}, 7},
                 {{.overruled = true}, 0},
                 {{.signalled = true, .cut_off = true}, 0},
                 {{.signalled = true, .cut_off = true, .overruled = true}, 7},

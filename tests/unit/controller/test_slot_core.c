@@ -62,7 +62,7 @@ static void a_host_that_goes_down_shares_the_slot_only_among_its_brokers(void **
 {
         const struct slot_sharing rack = {.rack = "a", .max_holders = 3, .safe = true};
         struct slot_ask first = {.broker = 1,
-                                 .intent = STOP_INTENT_RESTART,
+                                 .terms.intent = STOP_INTENT_RESTART,
                                  .sharing = rack,
                                  .host = {HOST_GOES_DOWN, ENSEMBLE_AT_RISK, {2}, 1}};
         struct slot_ask second = {.broker = 2, .host = {HOST_MAY_GO_DOWN, ENSEMBLE_SURVIVES, {1}, 1}};
@@ -98,10 +98,11 @@ static void a_request_that_is_not_retried_takes_a_free_slot_ahead_of_the_waiters
         assert_int_equal(take(2, "b"), SLOT_HELD);
         pass(1000);
         assert_int_equal(take(2, "b"), SLOT_HELD);
-        assert_int_equal(
-                take_as((struct slot_ask){.broker = 3, .skips_queue = true, .intent = STOP_INTENT_RESTART},
-                        "c"),
-                SLOT_HELD);
+        assert_int_equal(take_as((struct slot_ask){.broker = 3,
+                                                   .skips_queue = true,
+                                                   .terms.intent = STOP_INTENT_RESTART},
+                                 "c"),
+                         SLOT_HELD);
         peers[0].epoch = 200;
         assert_true(settle()); /* it has registered again */
         assert_true(settle()); /* and it is in sync */
@@ -211,7 +212,7 @@ static void the_lease_begins_anew_when_the_broker_goes_down_and_when_it_is_back(
 static void who_may_lose_interest_has_a_shorter_lease_until_the_broker_goes_down(void **state)
 {
         (void)state;
-        (void)take_as((struct slot_ask){.broker = 1, .lease_ms = 5000}, "a");
+        (void)take_as((struct slot_ask){.broker = 1, .terms.lease_ms = 5000}, "a");
         pass(4000);
         slot_renew(s, 1, &now);
         pass(4000);
@@ -225,7 +226,7 @@ static void who_may_lose_interest_has_a_shorter_lease_until_the_broker_goes_down
 
         s->n_holders = 0;
         n_peers = 3;
-        (void)take_as((struct slot_ask){.broker = 2, .lease_ms = 5000}, "b");
+        (void)take_as((struct slot_ask){.broker = 2, .terms.lease_ms = 5000}, "b");
         pass(5000);
         assert_true(settle());
         assert_int_equal(s->n_holders, 0);
@@ -350,8 +351,8 @@ static void one_restart_among_stops_prevents_a_cluster_shutdown(void **state)
                 memset(s, 0, sizeof(*s));
                 for (int32_t b = 1; b <= 3; b++)
                         (void)take_as((struct slot_ask){.broker = b,
-                                                        .intent = b == restarting ? STOP_INTENT_RESTART
-                                                                                  : STOP_INTENT_STOP},
+                                                        .terms.intent = b == restarting ? STOP_INTENT_RESTART
+                                                                                        : STOP_INTENT_STOP},
                                       "a");
                 fail_over();
                 assert_false(slot_raise_intent(s, restarting, STOP_INTENT_STOP));
@@ -365,7 +366,7 @@ static void an_undecided_request_counts_once_it_becomes_a_stop(void **state)
 {
         (void)state;
         (void)take(1, "a");
-        (void)take_as((struct slot_ask){.broker = 2, .intent = STOP_INTENT_UNDECIDED}, "b");
+        (void)take_as((struct slot_ask){.broker = 2, .terms.intent = STOP_INTENT_UNDECIDED}, "b");
         assert_int_equal(take(3, "c"), SLOT_HELD);
         assert_true(slot_raise_intent(s, 2, STOP_INTENT_STOP));
         assert_int_equal(take(3, "c"), SLOT_GRANTED);
@@ -388,7 +389,7 @@ static void leadership_is_due_to_the_brokers_in_a_slot_without_that_list(void **
 
         (void)state;
         assert_int_equal(znode_slot_decode(old, strlen(old), s), 0);
-        assert_int_equal(s->holders[0].intent, STOP_INTENT_STOP);
+        assert_int_equal(s->holders[0].terms.intent, STOP_INTENT_STOP);
         assert_true(znode_slot_remove_due(s, 2));
         fail_over();
         assert_int_equal(s->n_due, 1);
@@ -586,13 +587,21 @@ static void the_znode_has_a_later_deadline_for_a_caller_that_may_decline(void **
 
         (void)state;
         assert_int_equal(
-                take_as((struct slot_ask){.broker = 1, .deadline_ms = 5000, .may_decline = true}, "a"),
+                take_as((struct slot_ask){.broker = 1,
+                                          .terms = {.at_limit = LIMIT_WITHDRAWS, .deadline_ms = 5000}},
+                        "a"),
                 SLOT_GRANTED);
         assert_int_equal(znode_slot_encode(s, &out), 0);
         assert_non_null(strstr(buf_cstr(&out), "\"deadline_ms\":65000,"));
         fail_over();
-        assert_int_equal(s->holders[0].deadline_ms, 5000);
-        assert_true(s->holders[0].may_decline);
+        assert_int_equal(s->holders[0].terms.deadline_ms, 5000);
+        assert_int_equal(s->holders[0].terms.at_limit, LIMIT_WITHDRAWS);
+
+        /* A service joins the drain. */
+        assert_true(slot_set_limit(s, 1, &(struct stop_terms){.at_limit = LIMIT_STOPS, .deadline_ms = 9000}));
+        fail_over();
+        assert_int_equal(s->holders[0].terms.deadline_ms, 9000);
+        assert_int_equal(s->holders[0].terms.at_limit, LIMIT_STOPS);
 }
 
 int main(void)

@@ -2,9 +2,11 @@
  */
 #pragma once
 
-#include "core/wait_core.h"
+#include "stop/run_core.h"
 
-#define EPOCH 77
+#define EPOCH       77
+#define DEADLINE_MS 600000
+#define PLATFORM_MS 900000
 
 struct fixture {
         struct drain d;
@@ -14,17 +16,14 @@ struct fixture {
 };
 
 static const struct drain_params standard = {
-        .deadline_ms = 600000,
-        .hard_limit_ms = 900000,
-        .no_controller_ms = 60000,
-        .broker_silent_ms = 30000,
+        .budgets = {.no_controller_ms = 60000, .silent_ms = 30000},
         .settle_ms = 10000,
         .undo_ms = 10000,
         .stall_ms = 30000,
         .poll_ms = 200,
         .backoff_min_ms = 100,
         .backoff_max_ms = 5000,
-        .policy = DRAIN_PROCEED,
+
 };
 
 static inline void feed(struct fixture *f, struct drain_event ev)
@@ -35,13 +34,16 @@ static inline void feed(struct fixture *f, struct drain_event ev)
 
 static inline void feed_type(struct fixture *f, enum drain_event_type type)
 {
-        feed(f, (struct drain_event){.type = type, .endpoint = -1, .epoch = DRAIN_UNKNOWN});
+        feed(f, (struct drain_event){.type = type, .endpoint = -1});
 }
 
 static inline void init(struct fixture *f, const struct drain_params *p, int n_endpoints)
 {
         *f = (struct fixture){.now = 1000000};
         drain_init(&f->d, p, n_endpoints);
+        f->d.request.epoch = DRAIN_UNKNOWN;
+        f->d.request.terms.deadline_ms = DEADLINE_MS;
+        f->d.request.terms.platform_ms = PLATFORM_MS;
 }
 
 static inline void broker_says(struct fixture *f, int64_t epoch, int32_t leaders)
@@ -57,7 +59,6 @@ static inline void controller_says(struct fixture *f, enum controller_drain_stat
 {
         feed(f, (struct drain_event){
                         .type = DRAIN_EV_CONTROLLER_ANSWER,
-                        .http_status = 200,
                         .endpoint = -1,
                         .controller = {.state = state,
                                        .ours = true,
@@ -68,10 +69,10 @@ static inline void controller_says(struct fixture *f, enum controller_drain_stat
                 });
 }
 
-static inline void controller_refuses(struct fixture *f, int status)
+static inline void controller_refuses(struct fixture *f, enum drain_refusal refusal)
 {
-        feed(f, (struct drain_event){
-                        .type = DRAIN_EV_CONTROLLER_REFUSAL, .http_status = status, .endpoint = -1});
+        feed(f,
+             (struct drain_event){.type = DRAIN_EV_CONTROLLER_REFUSAL, .refusal = refusal, .endpoint = -1});
 }
 
 /* The time the core asked for comes. */

@@ -229,7 +229,7 @@ static void admin_listeners_of_the_cluster_become_base_urls(void **state)
 static void what_is_sent_is_within_what_the_api_takes(void **state)
 {
         char reason[1000];
-        struct stop_request ask = {.drain_id = "d", .epoch = -1};
+        struct stop_request ask = {.drain_id = "d", .epoch = -1, .terms.at_limit = LIMIT_STOPS};
         json_t *o;
         char *text;
 

@@ -99,7 +99,7 @@ static void each_defect_of_a_unit_is_found(void **state)
                 assert_int_equal(findings_are_protected(&found), !strstr(cases[i][2], "failed"));
         }
         given("{}", "drain.deadline=20s");
-        config.deadline_policy = DRAIN_PROCEED;
+        config.limits.deadline_policy = DEADLINE_PROCEED;
         assert_string_equal(judge(NULL), "timeouts:warning ");
 }
 
@@ -277,7 +277,7 @@ static void a_set_limit_must_hold_the_queue_and_block_is_recommended(void **stat
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
                 given("{}", cases[i].setting);
                 if (cases[i].setting)
-                        config.deadline_policy = DRAIN_PROCEED;
+                        config.limits.deadline_policy = DEADLINE_PROCEED;
                 assert_string_equal(judge(NULL), "");
                 doctor_judge_queue(&config, &host,
                                    (struct queue_report){.nodes = 12, .turn_ms = cases[i].turn_ms}, &found);

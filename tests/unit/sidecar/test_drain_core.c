@@ -136,7 +136,7 @@ static void L1_a_controller_without_zookeeper_never_confirms(void **state)
         }
         assert_int_equal(f.d.state, DRAIN_INCOMPLETE);
         assert_int_equal(f.d.why, DRAIN_WHY_ZOOKEEPER);
-        assert_true(f.d.ended_ms - f.d.started_ms <= standard.no_controller_ms + 1000);
+        assert_true(f.d.ended_ms - f.d.started_ms <= standard.budgets.no_controller_ms + 1000);
 }
 
 static void L1_the_controllers_zero_without_the_brokers_ends_as_incomplete(void **state)
@@ -155,8 +155,8 @@ static void L1_the_controllers_zero_without_the_brokers_ends_as_incomplete(void 
         }
         assert_int_equal(f.d.state, DRAIN_INCOMPLETE);
         assert_int_equal(f.d.why, DRAIN_WHY_BROKER_SILENT);
-        assert_in_range(f.d.ended_ms - f.d.started_ms, standard.broker_silent_ms,
-                        standard.broker_silent_ms + 1000);
+        assert_in_range(f.d.ended_ms - f.d.started_ms, standard.budgets.silent_ms,
+                        standard.budgets.silent_ms + 1000);
 }
 
 static void R8_the_isr_work_of_the_controller_is_waited_for_but_not_for_ever(void **state)
@@ -186,7 +186,6 @@ static void controller_needs_it(struct fixture *f, int32_t needed)
         wait_for_tick(f);
         feed(f, (struct drain_event){
                         .type = DRAIN_EV_CONTROLLER_ANSWER,
-                        .http_status = 200,
                         .endpoint = -1,
                         .controller = {.state = needed ? CONTROLLER_INCOMPLETE : CONTROLLER_DRAINED,
                                        .ours = true,
@@ -203,7 +202,7 @@ static void D4_a_broker_that_isrs_need_by_now_is_not_drained_until_the_limit_is_
 {
         struct drain_params p = standard;
         struct fixture f;
-        int64_t limit_ms = 1000000 + standard.deadline_ms;
+        int64_t limit_ms = 1000000 + DEADLINE_MS;
 
         (void)state;
         p.force_ms = 15000;
@@ -278,7 +277,7 @@ static void L5_no_controller_ends_the_drain_within_its_own_budget(void **state)
         while (drain_phase_is_active(f.d.state))
                 nobody_answers(&f);
         assert_int_equal(f.d.state, DRAIN_NO_CONTROLLER);
-        assert_int_equal(f.now - f.d.started_ms, standard.no_controller_ms);
+        assert_int_equal(f.now - f.d.started_ms, standard.budgets.no_controller_ms);
         assert_int_equal(drain_phase_exit_status(f.d.state), 69);
 }
 
@@ -308,7 +307,7 @@ static void L5_zookeeper_named_as_the_cause_makes_it_incomplete(void **state)
                 if (f.d.call == DRAIN_CALL_NONE)
                         continue;
                 feed(&f, (struct drain_event){.type = DRAIN_EV_CONTROLLER_REFUSAL,
-                                              .http_status = 503,
+                                              .refusal = REFUSAL_UNAVAILABLE,
                                               .endpoint = -1,
                                               .zookeeper_down = true});
                 feed(&f, (struct drain_event){.type = DRAIN_EV_BROKER_ANSWER,
@@ -364,16 +363,20 @@ static void D2_a_newer_incarnation_makes_the_drain_stale(void **state)
         assert_int_equal(drain_phase_exit_status(f.d.state), 0);
 }
 
-static void L3_each_status_has_its_meaning(void **state)
+static void L3_each_refusal_has_its_meaning(void **state)
 {
         static const struct {
-                int status;
+                enum drain_refusal refusal;
                 enum drain_phase phase;
         } rows[] = {
-                {404, DRAIN_UNKNOWN_BROKER}, {410, DRAIN_STALE},      {400, DRAIN_INCOMPLETE},
-                {401, DRAIN_INCOMPLETE},     {403, DRAIN_INCOMPLETE}, {409, DRAIN_REQUESTING},
-                {429, DRAIN_REQUESTING},     {500, DRAIN_REQUESTING}, {502, DRAIN_REQUESTING},
-                {503, DRAIN_REQUESTING},     {301, DRAIN_REQUESTING}, {418, DRAIN_REQUESTING},
+                {REFUSAL_UNKNOWN_NODE, DRAIN_UNKNOWN_BROKER},
+                {REFUSAL_STALE, DRAIN_STALE},
+                {REFUSAL_INVALID, DRAIN_INCOMPLETE},
+                {REFUSAL_DENIED, DRAIN_INCOMPLETE},
+                {REFUSAL_UNDONE, DRAIN_ABORTED},
+                {REFUSAL_BUSY, DRAIN_REQUESTING},
+                {REFUSAL_WAIT, DRAIN_REQUESTING},
+                {REFUSAL_UNAVAILABLE, DRAIN_REQUESTING},
         };
         struct fixture f;
 
@@ -382,7 +385,7 @@ static void L3_each_status_has_its_meaning(void **state)
                 init(&f, &standard, 1);
                 feed_type(&f, DRAIN_EV_START);
                 feed_type(&f, DRAIN_EV_BROKER_FAILED);
-                controller_refuses(&f, rows[i].status);
+                controller_refuses(&f, rows[i].refusal);
                 assert_int_equal(f.d.state, rows[i].phase);
         }
 }
@@ -397,7 +400,7 @@ static void L3_an_unknown_broker_that_leads_partitions_is_not_done(void **state)
         broker_says(&f, EPOCH, 7);
         while (drain_phase_is_active(f.d.state)) {
                 if (f.d.call != DRAIN_CALL_NONE)
-                        controller_refuses(&f, 404);
+                        controller_refuses(&f, REFUSAL_UNKNOWN_NODE);
                 else if (f.d.broker_asked)
                         broker_says(&f, EPOCH, 7);
                 else
@@ -416,7 +419,7 @@ static void L3_what_a_broker_said_before_it_fell_silent_does_not_keep_an_unknown
         start_accepted(&f, 7);
         wait_for_tick(&f);
         feed_type(&f, DRAIN_EV_BROKER_FAILED); /* it has crashed, and its session expires */
-        controller_refuses(&f, 404);
+        controller_refuses(&f, REFUSAL_UNKNOWN_NODE);
         assert_int_equal(f.d.state, DRAIN_UNKNOWN_BROKER);
 }
 
@@ -436,39 +439,19 @@ static void L2_the_deadline_ends_it_as_incomplete_by_default(void **state)
         }
         assert_int_equal(f.d.state, DRAIN_INCOMPLETE);
         assert_int_equal(f.d.why, DRAIN_WHY_DEADLINE);
-        assert_int_equal(f.now - f.d.started_ms, standard.deadline_ms);
+        assert_int_equal(f.now - f.d.started_ms, DEADLINE_MS);
         assert_int_equal(f.d.remaining, 4);
         assert_int_equal(drain_phase_exit_status(f.d.state), 75);
 }
 
-static void L4_hold_waits_until_the_hard_limit(void **state)
+static void a_caller_that_withdraws_undoes_the_drain_at_the_deadline(void **state)
 {
         struct drain_params p = standard;
         struct fixture f;
 
         (void)state;
-        p.policy = DRAIN_HOLD;
         init(&f, &p, 1);
-        start_accepted(&f, 4);
-        while (drain_phase_is_active(f.d.state)) {
-                wait_for_tick(&f);
-                if (f.d.call == DRAIN_CALL_NONE)
-                        continue;
-                controller_says(&f, CONTROLLER_DRAINING, 4, 0);
-                broker_says(&f, EPOCH, 4);
-        }
-        assert_int_equal(f.d.state, DRAIN_INCOMPLETE);
-        assert_int_equal(f.now - f.d.started_ms, p.hard_limit_ms);
-}
-
-static void L4_abort_undoes_the_drain_at_the_deadline(void **state)
-{
-        struct drain_params p = standard;
-        struct fixture f;
-
-        (void)state;
-        p.policy = DRAIN_ABORT;
-        init(&f, &p, 1);
+        f.d.request.terms.at_limit = LIMIT_WITHDRAWS;
         start_accepted(&f, 4);
         while (f.d.state == DRAIN_DRAINING) {
                 wait_for_tick(&f);
@@ -477,11 +460,11 @@ static void L4_abort_undoes_the_drain_at_the_deadline(void **state)
                 controller_says(&f, CONTROLLER_DRAINING, 4, 0);
                 broker_says(&f, EPOCH, 4);
         }
-        assert_int_equal(f.now - f.d.started_ms, p.deadline_ms);
+        assert_int_equal(f.now - f.d.started_ms, DEADLINE_MS);
         assert_int_equal(f.d.state, DRAIN_UNDOING);
         assert_int_equal(f.fx.call, DRAIN_CALL_DELETE);
         controller_says(&f, CONTROLLER_NONE, 0, 0);
-        assert_int_equal(f.d.state, DRAIN_ABORTED);
+        assert_int_equal(f.d.state, DRAIN_INCOMPLETE);
         assert_int_equal(f.d.why, DRAIN_WHY_DEADLINE);
 }
 
@@ -514,14 +497,14 @@ static void an_undo_cancels_what_is_in_flight_and_deletes(void **state)
         assert_int_equal(f.d.state, DRAIN_UNDOING);
         assert_true(f.fx.cancel_calls);
         assert_int_equal(f.fx.call, DRAIN_CALL_DELETE);
-        controller_refuses(&f, 503);
+        controller_refuses(&f, REFUSAL_UNAVAILABLE);
         assert_int_equal(f.fx.call, DRAIN_CALL_DELETE); /* the other endpoint */
-        controller_refuses(&f, 410);
+        controller_refuses(&f, REFUSAL_STALE);
         assert_int_equal(f.d.state, DRAIN_ABORTED);
         assert_int_equal(f.d.why, DRAIN_WHY_UNDONE);
 
         feed_type(&f, DRAIN_EV_UNDO);
-        controller_refuses(&f, 404);
+        controller_refuses(&f, REFUSAL_UNKNOWN_NODE);
         assert_int_equal(f.d.state, DRAIN_UNKNOWN_BROKER);
 }
 
@@ -536,7 +519,7 @@ static void an_undo_that_nobody_confirms_says_so(void **state)
                 nobody_answers(&f);
         assert_int_equal(f.d.state, DRAIN_ABORTED);
         assert_int_equal(f.d.why, DRAIN_WHY_UNDO_FAILED);
-        assert_int_equal(f.now - f.d.started_ms, standard.no_controller_ms); /* outlasts a failover */
+        assert_int_equal(f.now - f.d.started_ms, standard.budgets.no_controller_ms); /* outlasts a failover */
 }
 
 /* A stop must not wait for as long as somebody who wants the broker back. */
@@ -609,8 +592,8 @@ static void L6_the_timer_is_extended_only_with_progress_or_a_controller_before_t
         assert_true(drain_may_extend(&f.d, f.now));
         assert_true(
                 drain_may_extend(&f.d, f.now + standard.stall_ms)); /* stalled, but the controller is there */
-        assert_false(drain_may_extend(&f.d, f.now + standard.no_controller_ms));
-        assert_false(drain_may_extend(&f.d, f.d.started_ms + standard.deadline_ms));
+        assert_false(drain_may_extend(&f.d, f.now + standard.budgets.no_controller_ms));
+        assert_false(drain_may_extend(&f.d, f.d.started_ms + DEADLINE_MS));
         assert_true(drain_is_stalled(&f.d, f.now + standard.stall_ms));
         feed_type(&f, DRAIN_EV_WRONG_HOST);
         assert_false(drain_may_extend(&f.d, f.now));
@@ -682,7 +665,7 @@ static void a_controller_that_is_busy_is_a_controller(void **state)
                 init(&f, &standard, 1);
                 feed_type(&f, DRAIN_EV_START);
                 broker_says(&f, EPOCH, 5);
-                while (f.now - f.d.started_ms < 3 * standard.no_controller_ms) {
+                while (f.now - f.d.started_ms < 3 * standard.budgets.no_controller_ms) {
                         controller_refuses(&f, statuses[i]);
                         if (f.d.broker_asked)
                                 broker_says(&f, EPOCH, 5);
@@ -719,13 +702,13 @@ static void L5_a_deadline_before_any_controller_answered_says_so(void **state)
         struct fixture f;
 
         (void)state;
-        p.deadline_ms = 5000; /* shorter than the budget for finding a controller */
         init(&f, &p, 1);
+        f.d.request.terms.deadline_ms = 5000; /* shorter than the budget for finding a controller */
         feed_type(&f, DRAIN_EV_START);
         broker_says(&f, EPOCH, 4);
         wait_for_tick(&f);
         assert_int_equal(f.d.state, DRAIN_NO_CONTROLLER);
-        assert_int_equal(f.now - f.d.started_ms, p.deadline_ms);
+        assert_int_equal(f.now - f.d.started_ms, 5000);
 }
 
 static void an_undo_accepted_without_zookeeper_is_not_done(void **state)
@@ -756,10 +739,11 @@ static void any_sequence_of_events_keeps_the_invariants(void **state)
                 struct drain_params p = standard;
                 struct fixture f;
 
-                p.policy = (enum drain_policy)(walk % N_DRAIN_POLICIES);
-                p.unsafe = (enum drain_unsafe)(walk / 3 % 3);
+                p.fails_if_unsafe = walk / 3 % 3 == 1;
                 p.single = (enum single_replica_policy)(walk / 9 % 3);
                 init(&f, &p, 1 + walk % 4);
+                f.d.request.terms.at_limit = (enum at_limit)(walk % LIMIT_NONE);
+                f.d.request.terms.force = walk / 3 % 3 == 2 ? FORCE_BY_POLICY : FORCE_NONE;
                 feed_type(&f, DRAIN_EV_START);
                 for (int i = 0; i < 200; i++) {
                         struct drain_event ev = {.endpoint = -1};
@@ -774,9 +758,9 @@ static void any_sequence_of_events_keeps_the_invariants(void **state)
                         if ((ev.type == DRAIN_EV_BROKER_ANSWER || ev.type == DRAIN_EV_BROKER_FAILED) &&
                             !f.d.broker_asked)
                                 ev.type = DRAIN_EV_TICK;
-                        ev.http_status = (int[]){400, 404, 409, 410, 429, 500, 503}[(seed >> 12) % 7];
+                        ev.refusal = (enum drain_refusal)((seed >> 12) % N_DRAIN_REFUSALS);
                         ev.zookeeper_down = (seed >> 16) % 8 == 0;
-                        ev.epoch = DRAIN_UNKNOWN;
+
                         ev.controller.state =
                                 (enum controller_drain_state)((seed >> 20) % N_CONTROLLER_DRAIN_STATES);
                         ev.controller.epoch = EPOCH;
@@ -784,14 +768,14 @@ static void any_sequence_of_events_keeps_the_invariants(void **state)
                         ev.broker.epoch = EPOCH;
                         ev.broker.leaders = (int32_t)((seed >> 26) % 2);
                         ev.broker.single = ev.controller.rf1_led = (int32_t)((seed >> 27) % 2);
-                        if (ev.http_status == 429 && (seed >> 28) % 3 < 2)
+                        if (ev.refusal == REFUSAL_WAIT && (seed >> 28) % 3 < 2)
                                 ev.ruling = ruling_of_refusal(ev.ruling, (seed >> 28) % 3 == 0);
                         f.now += ev.type == DRAIN_EV_TICK && f.fx.wake_ms != DRAIN_NEVER
                                          ? MAX(f.fx.wake_ms - f.now, INT64_C(0))
                                          : (int64_t)((seed >> 10) % 50);
                         feed(&f, ev);
                         if (drain_phase_is_active(f.d.state))
-                                assert_true(f.fx.wake_ms != DRAIN_NEVER && f.now <= drain_limit_ms(&f.d));
+                                assert_true(f.fx.wake_ms != DRAIN_NEVER && f.now <= f.d.deadline_ms);
                 }
         }
 }
@@ -807,7 +791,7 @@ static void a_new_epoch_ends_the_drain_only_if_the_process_has_changed(void **st
                 init(&f, &standard, 1);
                 feed_type(&f, DRAIN_EV_START);
                 feed(&f, ev);
-                controller_refuses(&f, 410);
+                controller_refuses(&f, REFUSAL_STALE);
                 wait_for_tick(&f);
                 ev.broker.epoch++;
                 ev.broker.process_ms = process_ms;
@@ -827,7 +811,7 @@ static void a_stop_that_begins_between_two_sessions_waits_for_the_next(void **st
         init(&f, &standard, 1);
         feed_type(&f, DRAIN_EV_START);
         feed(&f, ev);
-        controller_refuses(&f, 404);
+        controller_refuses(&f, REFUSAL_UNKNOWN_NODE);
         assert_int_equal(f.d.state, DRAIN_REQUESTING);
         wait_for_tick(&f);
         ev.broker.epoch = EPOCH;
@@ -859,12 +843,11 @@ int main(void)
                 cmocka_unit_test(R28_a_new_controller_that_knows_nothing_is_asked_again),
                 cmocka_unit_test(a_drain_that_its_controller_forgot_was_cancelled),
                 cmocka_unit_test(D2_a_newer_incarnation_makes_the_drain_stale),
-                cmocka_unit_test(L3_each_status_has_its_meaning),
+                cmocka_unit_test(L3_each_refusal_has_its_meaning),
                 cmocka_unit_test(L3_an_unknown_broker_that_leads_partitions_is_not_done),
                 cmocka_unit_test(L3_what_a_broker_said_before_it_fell_silent_does_not_keep_an_unknown_one),
                 cmocka_unit_test(L2_the_deadline_ends_it_as_incomplete_by_default),
-                cmocka_unit_test(L4_hold_waits_until_the_hard_limit),
-                cmocka_unit_test(L4_abort_undoes_the_drain_at_the_deadline),
+                cmocka_unit_test(a_caller_that_withdraws_undoes_the_drain_at_the_deadline),
                 cmocka_unit_test(R27_incomplete_is_asked_for_again_by_put),
                 cmocka_unit_test(an_undo_cancels_what_is_in_flight_and_deletes),
                 cmocka_unit_test(an_undo_that_nobody_confirms_says_so),

@@ -14,26 +14,44 @@ static void controller_waits(struct fixture *f, bool slot_held, int32_t remainin
 {
         feed(f, (struct drain_event){
                         .type = DRAIN_EV_CONTROLLER_REFUSAL,
-                        .http_status = 429,
+                        .refusal = REFUSAL_WAIT,
                         .endpoint = -1,
                         .ruling = ruling_of_refusal((struct ruling){0}, slot_held),
                         .controller = {.remaining = remaining},
                 });
 }
 
-static void start(struct fixture *f, const struct drain_params *p, int32_t leaders, int32_t single)
+static void begin(struct fixture *f, int32_t leaders, int32_t single)
 {
-        init(f, p, 3);
         feed_type(f, DRAIN_EV_START);
         feed(f, (struct drain_event){.type = DRAIN_EV_BROKER_ANSWER,
                                      .broker = {.epoch = EPOCH, .leaders = leaders, .single = single}});
+}
+
+static void start(struct fixture *f, const struct drain_params *p, int32_t leaders, int32_t single)
+{
+        init(f, p, 3);
+        begin(f, leaders, single);
+}
+
+static void start_as(struct fixture *f, enum stop_caller caller, int64_t deadline_ms, int32_t leaders)
+{
+        const struct stop_settings s = {.limits = {.stop_timeout_ms = PLATFORM_MS,
+                                                   .short_deadline_ms = 30000,
+                                                   .budgets = standard.budgets},
+                                        .pace = standard};
+        const struct stop_request r =
+                stop_plan(caller, &(struct stop_options){.deadline_ms = deadline_ms}, &s.limits);
+
+        init(f, &standard, 3);
+        drain_prepare(&f->d, &s, &r, 0);
+        begin(f, leaders, 0);
 }
 
 /* One round in which both count zero, with @single partitions of one replica. */
 static void round_at_zero(struct fixture *f, int32_t single)
 {
         feed(f, (struct drain_event){.type = DRAIN_EV_CONTROLLER_ANSWER,
-                                     .http_status = 200,
                                      .endpoint = -1,
                                      .controller = {.state = CONTROLLER_DRAINED,
                                                     .ours = true,
@@ -57,7 +75,7 @@ static void D4_it_waits_until_it_is_safe_and_forces_shortly_before_the_deadline(
         assert_int_equal(f.d.state, DRAIN_WAITING_SAFE);
         assert_int_equal(f.fx.call, DRAIN_CALL_NONE);
         assert_false(drain_must_force(&f.d, f.now));
-        assert_true(drain_must_force(&f.d, f.now + p.deadline_ms - p.force_ms));
+        assert_true(drain_must_force(&f.d, f.now + DEADLINE_MS - p.force_ms));
         wait_for_tick(&f);
         controller_says(&f, CONTROLLER_DRAINING, 5, 0);
         assert_int_equal(f.d.state, DRAIN_DRAINING);
@@ -65,28 +83,16 @@ static void D4_it_waits_until_it_is_safe_and_forces_shortly_before_the_deadline(
 
 static void L2_with_little_time_it_does_not_wait_even_for_the_next_poll(void **state)
 {
-        struct sidecar_config c = {.limits = {.deadline_ms = 1500000,
-                                              .reserve_ms = 30000,
-                                              .stop_timeout_ms = 1800000,
-                                              .short_deadline_ms = 30000,
-                                              .budgets = {.no_controller_ms = 60000, .silent_ms = 30000}},
-                                   .settle_ms = 10000,
-                                   .poll_ms = 200,
-                                   .backoff_min_ms = 100,
-                                   .backoff_max_ms = 5000};
-        struct drain_params p;
         struct fixture f;
 
         (void)state;
-        sidecar_config_params(&c, 10000, &p);
-        start(&f, &p, 5, 0);
+        start_as(&f, BY_OPERATOR, 10000, 5);
         controller_waits(&f, false, 5);
         assert_int_equal(f.d.state, DRAIN_WAITING_SAFE);
         assert_int_equal(f.fx.call, DRAIN_CALL_PUT);
         assert_true(drain_must_force(&f.d, f.now)); /* the request says so */
-        assert_int_equal(p.settle_ms, 2000);
-        sidecar_config_params(&c, 60000, &p); /* time enough */
-        start(&f, &p, 5, 0);
+        assert_int_equal(f.d.params.settle_ms, 2000);
+        start_as(&f, BY_OPERATOR, 60000, 5); /* time enough */
         controller_waits(&f, false, 5);
         assert_int_equal(f.fx.call, DRAIN_CALL_NONE);
 }
@@ -97,7 +103,7 @@ static void D3_the_slot_is_waited_for_however_little_time_there_is(void **state)
         struct fixture f;
 
         (void)state;
-        p.force_ms = p.deadline_ms;
+        p.force_ms = DEADLINE_MS;
         start(&f, &p, 5, 0);
         controller_waits(&f, true, 0);
         assert_int_equal(f.d.state, DRAIN_WAITING);
@@ -107,20 +113,11 @@ static void D3_the_slot_is_waited_for_however_little_time_there_is(void **state)
 
 static void D3_a_wait_for_the_slot_that_was_too_long_is_the_reason_given(void **state)
 {
-        static const enum drain_phase ends[N_DRAIN_POLICIES] = {
-                [DRAIN_PROCEED] = DRAIN_INCOMPLETE,
-                [DRAIN_HOLD] = DRAIN_INCOMPLETE,
-                [DRAIN_ABORT] = DRAIN_ABORTED,
-                [DRAIN_BLOCK] = DRAIN_INCOMPLETE, /* the platform has a limit */
-        };
-
         (void)state;
-        for (int policy = 0; policy < N_DRAIN_POLICIES; policy++) {
-                struct drain_params p = standard;
+        for (enum stop_caller caller = 0; caller < N_STOP_CALLERS; caller++) {
                 struct fixture f;
 
-                p.policy = (enum drain_policy)policy;
-                start(&f, &p, 6, 0);
+                start_as(&f, caller, DEADLINE_MS, 6);
                 while (drain_phase_is_active(f.d.state)) {
                         if (f.d.call == DRAIN_CALL_DELETE)
                                 controller_says(&f, CONTROLLER_NONE, 6, 0);
@@ -131,7 +128,7 @@ static void D3_a_wait_for_the_slot_that_was_too_long_is_the_reason_given(void **
                         if (drain_phase_is_active(f.d.state) && f.d.call == DRAIN_CALL_NONE)
                                 wait_for_tick(&f);
                 }
-                assert_int_equal(f.d.state, ends[policy]);
+                assert_int_equal(f.d.state, DRAIN_INCOMPLETE);
                 assert_int_equal(f.d.why, DRAIN_WHY_SLOT);
                 assert_int_equal(f.d.remaining, 6);
         }

@@ -174,8 +174,10 @@ static void L10_the_active_drain_survives_a_crash_cut_at_any_byte(void **state)
                                              .requested_by = "b",
                                              .epoch = INT64_C(1) << 40,
                                              .started_real_ms = 5,
-                                             .intent = STOP_INTENT_RESTART,
-                                             .force = true},
+                                             .terms = {.at_limit = LIMIT_REPORTS,
+                                                       .intent = STOP_INTENT_RESTART,
+                                                       .force = FORCE_BY_OPERATOR},
+                                             .caller = BY_OPERATOR},
                                  .broker = 1,
                                  .deadline_real_ms = 6};
         json_auto_t *written = NULL, *found = NULL;

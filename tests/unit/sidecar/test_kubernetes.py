@@ -77,7 +77,7 @@ class Gate(SidecarCase):
         (put,) = self.drains("PUT")  # what follows joins it
         self.assertEqual((put["body"]["lease_ms"], put["body"]["requested_by"]), (120000, "admin"))
         self.assertEqual(put["body"]["reason"], "eviction of pod stepdown-1")
-        self.assertEqual(put["query"], "intent=restart")
+        self.assertEqual(put["query"], "intent=restart&may_decline=1")
         self.assertIn("drain_id=made-up", {r["query"] for r in self.drains("GET")})  # which renews its lease
 
     def test_L8_evictions_of_one_pod_at_once_share_a_drain(self):

@@ -56,7 +56,7 @@ class SettingsTest(SidecarCase):
         sidecar = self.spawn(self.programs[1], "--config", config, stderr=subprocess.PIPE)
         wait_until("the control socket", lambda: self.ask({"op": "status"}))
         self.write("token", "second\n")
-        self.write("sidecar.yaml", f"admin.token.file: {token}\nbroker.id: 2\ndeadline.policy: hold\n")
+        self.write("sidecar.yaml", f"admin.token.file: {token}\nbroker.id: 2\ndeadline.policy: proceed\n")
         sidecar.send_signal(signal.SIGHUP)
         said = []
         wait_until("the reload", lambda: said.append(sidecar.stderr.readline()) or "reloaded" in said[-1])

@@ -346,7 +346,7 @@ static void the_command_before_a_reboot_warns_unless_the_quorum_is_known_to_surv
         host.stop.ensemble = ENSEMBLE_TOO_SMALL;
         assert_true(host_report_warn(&host, &request, go, &text));
         assert_non_null(strstr(text.text, "UNPROTECTED: the cause"));
-        request.local_stop = true; /* a restart has followed instead */
+        request.caller = BY_SERVICE; /* a restart has followed instead */
         assert_false(host_report_warn(&host, &request, go, &text));
 }
 

@@ -25,7 +25,7 @@ static void the_defaults_are_valid(void **state)
         (void)state;
         assert_int_equal(load(&c, &error, NULL, NULL), 0);
         assert_int_equal(c.limits.deadline_ms, 25 * 60 * 1000);
-        assert_int_equal(c.deadline_policy, DRAIN_BLOCK);
+        assert_int_equal(c.limits.deadline_policy, DEADLINE_BLOCK);
         assert_false(c.shutdown_detect);
         assert_int_equal(c.slot_leaders_wait_ms, 0);
         assert_int_equal(c.limits.budgets.no_controller_ms, 60000);
@@ -51,7 +51,8 @@ static void L2_a_deadline_past_the_limit_is_refused_with_both_numbers(void **sta
 
 static void an_operators_policy_overrides_the_installed_one_in_either_order(void **state)
 {
-        static const char *const pairs[][2] = {{"block", "hold"}, {"hold", "block"}, {"hold", "abort"}};
+        static const char *const pairs[][2] = {
+                {"block", "proceed"}, {"proceed", "block"}, {"proceed", "hold"}};
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
@@ -64,7 +65,7 @@ static void an_operators_policy_overrides_the_installed_one_in_either_order(void
                                     pairs[i][1]) > 0);
                 (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fileno(file));
                 assert_int_equal(sidecar_config_load(path, NULL, &c, NULL), i < 2 ? 0 : -EINVAL);
-                assert_int_equal(c.deadline_policy, DRAIN_HOLD);
+                assert_int_equal(c.limits.deadline_policy, DEADLINE_PROCEED);
                 sidecar_config_done(&c);
                 assert_int_equal(fclose(file), 0);
         }
@@ -73,25 +74,26 @@ static void an_operators_policy_overrides_the_installed_one_in_either_order(void
 static void L2_the_reserve_is_taken_off_the_limit(void **state)
 {
         struct sidecar_config c = {0};
-        struct drain_params p;
+        struct stop_terms p;
         char *error = NULL;
 
         (void)state;
         assert_int_equal(load(&c, &error, "stop.timeout=1600s", "drain.reserve=100s"), 0);
-        sidecar_config_params(&c, 0, &p);
+        p = stop_plan(BY_REBOOT, &(struct stop_options){.deadline_ms = 0}, &c.limits).terms;
         assert_int_equal(p.deadline_ms, 1500000);
-        assert_int_equal(p.hard_limit_ms, 1500000);
-        sidecar_config_params(&c, 9999000, &p); /* asked for more than there is */
+        assert_int_equal(p.platform_ms, 1500000);
+        p = stop_plan(BY_REBOOT, &(struct stop_options){.deadline_ms = 9999000}, &c.limits)
+                    .terms; /* asked for more than there is */
         assert_int_equal(p.deadline_ms, 1500000);
-        sidecar_config_params(&c, 5000, &p);
+        p = stop_plan(BY_REBOOT, &(struct stop_options){.deadline_ms = 5000}, &c.limits).terms;
         assert_int_equal(p.deadline_ms, 5000);
         sidecar_config_done(&c);
 
         c = (struct sidecar_config){0}; /* one value for all of it */
         assert_int_equal(load(&c, &error, "stop.timeout=960s", "drain.deadline=0"), 0);
-        sidecar_config_params(&c, 0, &p);
+        p = stop_plan(BY_REBOOT, &(struct stop_options){.deadline_ms = 0}, &c.limits).terms;
         assert_int_equal(p.deadline_ms, 930000);
-        assert_int_equal(p.hard_limit_ms, 930000);
+        assert_int_equal(p.platform_ms, 930000);
         sidecar_config_done(&c);
         c = (struct sidecar_config){0};
         assert_true(load(&c, &error, "stop.timeout=30s", "drain.deadline=0") < 0);

@@ -5,21 +5,28 @@
 
 #include <cmocka.h>
 
-#include "../../sim/hook_outcome.h"
-#include "core/wait_core.h"
+#include "../../sim/client.h"
+#include "stop/wait_core.h"
 #include "drain_fixture.h"
 
 #define MINUTE_MS INT64_C(60000)
 #define HOUR_MS   (60 * MINUTE_MS)
 
-static const struct drain_terms fixed = {.unlimited = true}, in_reboot = {.elastic = true},
-                                open = {.elastic = true, .unlimited = true},
-                                blocking = {.unlimited = true, .blocks = true};
+struct kind {
+        enum stop_caller caller;
+        enum deadline_policy policy;
+        bool deadline_is_set;
+};
+
+static const struct kind fixed = {BY_SERVICE, DEADLINE_PROCEED, true},
+                         in_reboot = {BY_REBOOT, DEADLINE_BLOCK, false},
+                         open = {BY_SERVICE, DEADLINE_PROCEED, false},
+                         blocking = {BY_SERVICE, DEADLINE_BLOCK, true};
 static const struct drain_event held = {.type = DRAIN_EV_CONTROLLER_REFUSAL,
-                                        .http_status = 429,
+                                        .refusal = REFUSAL_WAIT,
                                         .ruling = {RULING_WAIT, CAUSE_SLOT_HELD, GAP_NO_SLOT}};
 static const struct drain_event unsafe = {.type = DRAIN_EV_CONTROLLER_REFUSAL,
-                                          .http_status = 429,
+                                          .refusal = REFUSAL_WAIT,
                                           .ruling = {RULING_WAIT, CAUSE_REPLICAS, GAP_UNSAFE}};
 static const struct drain_event needed = {
         .type = DRAIN_EV_CONTROLLER_ANSWER,
@@ -28,28 +35,32 @@ static const struct drain_event needed = {
 static const struct drain_event drained = {.type = DRAIN_EV_CONTROLLER_ANSWER,
                                            .controller = {.state = CONTROLLER_DRAINED, .epoch = EPOCH},
                                            .ruling = {.decision = RULING_GO}};
-static const struct drain_event denied = {.type = DRAIN_EV_CONTROLLER_REFUSAL, .http_status = 403};
+static const struct drain_event denied = {.type = DRAIN_EV_CONTROLLER_REFUSAL, .refusal = REFUSAL_DENIED};
 static const struct drain_event no_controller = {.type = DRAIN_EV_CONTROLLER_FAILED};
 
 static struct fixture f;
 static struct node_probe broker;
 
-static struct drain_params params_for(struct drain_terms terms)
-{
-        struct drain_params p = standard;
+static struct stop_settings settings;
 
-        p.terms = terms;
-        p.local = true;
-        p.force_ms = 15000;
-        return p;
+static struct stop_request request_for(struct kind kind)
+{
+        settings = (struct stop_settings){.limits = {.deadline_ms = DEADLINE_MS,
+                                                     .stop_timeout_ms = PLATFORM_MS,
+                                                     .deadline_is_set = kind.deadline_is_set,
+                                                     .budgets = standard.budgets,
+                                                     .deadline_policy = (int)kind.policy},
+                                          .pace = standard};
+        return stop_plan(kind.caller, &(struct stop_options){0}, &settings.limits);
 }
 
-static void begin(struct drain_terms terms)
+static void begin(struct kind kind)
 {
-        const struct drain_params p = params_for(terms);
+        const struct stop_request r = request_for(kind);
 
         broker = (struct node_probe){0};
-        init(&f, &p, 1);
+        init(&f, &standard, 1);
+        drain_prepare(&f.d, &settings, &r, 0);
         feed_type(&f, DRAIN_EV_START);
 }
 
@@ -81,44 +92,35 @@ static int64_t wait_in_moving_queue(void)
         return f.d.ended_ms - f.d.started_ms;
 }
 
-static void assert_terms(struct wait_limits limits, enum drain_policy policy, enum wait_bound bound,
-                         struct stop_request request, struct drain_terms expected)
-{
-        wait_set_terms(&limits, policy, bound, &request);
-        assert_memory_equal(&request.terms, &expected, sizeof(expected));
-}
-
 /* An operator's command joins the service's stop. */
 static void follow(bool force)
 {
-        struct stop_request merged = {.terms = f.d.params.terms, .local_stop = true};
-        struct drain_params p = standard;
+        const struct stop_options given = {.deadline_ms = PLATFORM_MS,
+                                           .force = force ? FORCE_BY_OPERATOR : FORCE_NONE};
+        const struct stop_request r = stop_plan(BY_OPERATOR, &given, &settings.limits);
 
-        stop_request_merge(&merged, &(struct stop_request){.force = force});
-        p.deadline_ms = p.hard_limit_ms;
-        wait_apply_request(&merged, 0, &p);
-        wait_join(&f.d, &p, false, f.now);
+        drain_join(&f.d, &settings, &r, f.now);
 }
 
 static void a_declining_restart_does_not_turn_a_waiting_stop_into_a_restart(void **state)
 {
-        struct stop_request stop = {.local_stop = true, .intent = STOP_INTENT_STOP};
+        struct stop_request stop = request_for(blocking);
 
         (void)state;
         stop_request_merge(&stop,
-                           &(struct stop_request){.intent = STOP_INTENT_RESTART, .terms.declines = true});
-        assert_int_equal(stop.intent, STOP_INTENT_STOP);
+                           &(struct stop_request){.caller = BY_TURN, .terms.intent = STOP_INTENT_RESTART});
+        assert_int_equal(stop.terms.intent, STOP_INTENT_STOP);
 }
 
 static void a_moving_queue_extends_only_an_unset_deadline_and_only_within_the_limit(void **state)
 {
         (void)state;
         begin(fixed);
-        assert_int_equal(wait_in_moving_queue(), standard.deadline_ms);
+        assert_int_equal(wait_in_moving_queue(), DEADLINE_MS);
         begin(in_reboot);
-        assert_int_equal(wait_in_moving_queue(), standard.hard_limit_ms);
+        assert_int_equal(wait_in_moving_queue(), PLATFORM_MS);
         begin(open);
-        assert_int_equal(wait_in_moving_queue(), 76 * MINUTE_MS + standard.deadline_ms);
+        assert_int_equal(wait_in_moving_queue(), 76 * MINUTE_MS + DEADLINE_MS);
 }
 
 static void a_holder_that_restarts_in_a_loop_makes_no_progress(void **state)
@@ -131,7 +133,7 @@ static void a_holder_that_restarts_in_a_loop_makes_no_progress(void **state)
                 ev.ahead = (struct progress){.turn = 1, .left[PROGRESS_STAGES] = 2 - minute % 2};
                 lasts(ev, MINUTE_MS);
         }
-        assert_int_equal(f.d.ended_ms - f.d.started_ms, MINUTE_MS + standard.deadline_ms);
+        assert_int_equal(f.d.ended_ms - f.d.started_ms, MINUTE_MS + DEADLINE_MS);
 }
 
 static void a_stop_that_is_unsafe_at_its_deadline_is_no_success(void **state)
@@ -150,7 +152,7 @@ static void a_blocked_stop_outlasts_every_cause_and_ends_after_the_repair(void *
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(causes); i++) {
                 begin(blocking);
-                f.d.params.unsafe = i % 2 ? DRAIN_UNSAFE_REFUSE : DRAIN_UNSAFE_WAIT;
+                f.d.params.fails_if_unsafe = i % 2;
                 assert_true(lasts(causes[i], HOUR_MS));
                 assert_true(drain_may_extend(&f.d, f.now));
                 assert_false(drain_must_force(&f.d, f.now));
@@ -171,13 +173,13 @@ static void an_operator_who_follows_a_blocked_stop_lifts_the_block_only_by_force
 
 static void a_reboot_limits_a_stop_that_was_blocked(void **state)
 {
-        const struct drain_params reboot = params_for(in_reboot);
+        const struct stop_request reboot = request_for(in_reboot);
 
         (void)state;
         begin(blocking);
         assert_true(lasts(held, HOUR_MS));
-        wait_join(&f.d, &reboot, true, f.now);
-        assert_int_equal(wait_in_moving_queue(), HOUR_MS + standard.hard_limit_ms);
+        drain_join(&f.d, &settings, &reboot, f.now);
+        assert_int_equal(wait_in_moving_queue(), HOUR_MS + PLATFORM_MS);
 }
 
 static void a_stop_of_all_brokers_is_not_blocked(void **state)
@@ -187,7 +189,7 @@ static void a_stop_of_all_brokers_is_not_blocked(void **state)
         (void)state;
         begin(blocking);
         ev.queue = (struct queue_report){.known = true, .all_stopping = true};
-        assert_false(lasts(ev, standard.deadline_ms + 1));
+        assert_false(lasts(ev, DEADLINE_MS + 1));
 }
 
 static void a_hung_or_dead_broker_waits_briefly_even_without_a_controller(void **state)
@@ -195,7 +197,7 @@ static void a_hung_or_dead_broker_waits_briefly_even_without_a_controller(void *
         (void)state;
         begin(blocking);
         broker = (struct node_probe){.contact = CONTACT_HANGS, .host = HOST_FINDS_FROZEN};
-        assert_true(lasts(held, standard.broker_silent_ms - 1000));
+        assert_true(lasts(held, standard.budgets.silent_ms - 1000));
         assert_false(lasts(no_controller, 2000));
         begin(blocking);
         broker = (struct node_probe){.contact = CONTACT_REFUSED, .host = HOST_FINDS_NO_LISTENER};
@@ -209,26 +211,44 @@ static void a_wrong_address_or_a_remote_timeout_is_not_taken_for_a_hung_broker(v
         broker = (struct node_probe){.contact = CONTACT_REFUSED, .host = HOST_FINDS_NO_LISTENER};
         assert_true(lasts(held, HOUR_MS));
         begin(blocking);
-        f.d.params.local = false;
+        f.d.request.caller = BY_SUPERVISOR;
         broker = (struct node_probe){.contact = CONTACT_HANGS, .host = HOST_FINDS_FROZEN};
         assert_true(lasts(held, HOUR_MS));
 }
 
-static void the_terms_follow_the_platform_and_what_the_user_has_set(void **state)
+static void every_request_means_the_same_after_its_released_form(void **state)
 {
-        const struct stop_request hook = {.before_stop = true, .local_stop = true};
-        const struct wait_limits unset = {0}, deadline = {.deadline_is_set = true};
-
         (void)state;
-        assert_terms(unset, DRAIN_PROCEED, BOUND_NONE, hook, open);
-        assert_terms(deadline, DRAIN_PROCEED, BOUND_NONE, hook, fixed);
-        assert_terms((struct wait_limits){.stop_timeout_is_set = true}, DRAIN_PROCEED, BOUND_NONE, hook,
-                     in_reboot);
-        assert_terms(deadline, DRAIN_BLOCK, BOUND_NONE, hook, blocking);
-        assert_terms(unset, DRAIN_BLOCK, BOUND_PLATFORM, hook, in_reboot);
-        assert_terms(unset, DRAIN_BLOCK, BOUND_NONE,
-                     (struct stop_request){.before_stop = true, .deadline_ms = 1}, (struct drain_terms){0});
-        assert_terms(unset, DRAIN_BLOCK, BOUND_NONE, (struct stop_request){0}, open);
+        for (int i = 0; i < 4 * N_STOP_CALLERS; i++) {
+                const struct stop_request sent = request_for(
+                        (struct kind){(enum stop_caller)(i / 4), (enum deadline_policy)(i % 2), i & 2});
+                json_auto_t *json = stop_request_to_json(&sent);
+                struct stop_request got;
+
+                /* The gates and the roll run their drains themselves. */
+                if (sent.caller < BY_TURN)
+                        continue;
+                assert_null(stop_request_from_json(json, &got));
+                stop_plan_complete(&settings.limits, 0, &got);
+                assert_int_equal(got.terms.at_limit, sent.terms.at_limit);
+                assert_int_equal(got.terms.progress_extends, sent.terms.progress_extends);
+                assert_int_equal(got.terms.deadline_ms, sent.terms.deadline_ms);
+                assert_int_equal(got.terms.platform_ms, sent.terms.platform_ms);
+                assert_int_equal(stop_limit_of(&got), stop_limit_of(&sent));
+                assert_int_equal(stop_is_local(&got), stop_is_local(&sent));
+                assert_int_equal(stop_is_unattended(&got), stop_is_unattended(&sent));
+        }
+}
+
+static void an_undo_during_a_withdrawal_reports_its_own_result(void **state)
+{
+        (void)state;
+        begin((struct kind){BY_ROLL, DEADLINE_BLOCK, true});
+        feed_type(&f, DRAIN_EV_WITHDRAW);
+        feed_type(&f, DRAIN_EV_UNDO);
+        assert_false(lasts(drained, MINUTE_MS));
+        assert_int_equal(f.d.state, DRAIN_ABORTED);
+        assert_int_equal(f.d.why, DRAIN_WHY_UNDONE);
 }
 
 static void force_soon_ends_a_wait_for_a_controller_that_has_just_begun(void **state)
@@ -253,7 +273,8 @@ int main(void)
                 cmocka_unit_test(a_stop_of_all_brokers_is_not_blocked),
                 cmocka_unit_test(a_hung_or_dead_broker_waits_briefly_even_without_a_controller),
                 cmocka_unit_test(a_wrong_address_or_a_remote_timeout_is_not_taken_for_a_hung_broker),
-                cmocka_unit_test(the_terms_follow_the_platform_and_what_the_user_has_set),
+                cmocka_unit_test(every_request_means_the_same_after_its_released_form),
+                cmocka_unit_test(an_undo_during_a_withdrawal_reports_its_own_result),
                 cmocka_unit_test(force_soon_ends_a_wait_for_a_controller_that_has_just_begun),
         };
 

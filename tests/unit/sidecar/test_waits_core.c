@@ -214,10 +214,10 @@ static void only_a_deletion_with_a_deadline_is_forced(void **state)
 
 static bool is_stalled(void)
 {
-        struct stop_request ask = {0};
+        struct stop_attempt next;
 
-        admission_describe_exits(&a, &ask);
-        return ask.is_stalled;
+        (void)admission_request(&a, 0, &next);
+        return next.is_stalled;
 }
 
 static void a_deletion_that_nobody_repeats_is_noticed(void **state)

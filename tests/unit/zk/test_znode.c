@@ -402,7 +402,7 @@ static void the_drain_slot_round_trips_with_any_text(void **state)
                                 .state = SLOT_RETURNING,
                                 .since_ms = 1,
                                 .expires_ms = 2,
-                                .deadline_ms = 3,
+                                .terms = {.at_limit = LIMIT_STOPS, .deadline_ms = 3},
                                 .leaders = 7,
                                 .asked_ago_ms = 4};
         cleanup_with(buf_donep) struct buf out = {0};

@@ -1,7 +1,7 @@
 /* Translates the state of a drain into evidence for stop_outcome_of(). Pure; any thread. */
 #pragma once
 
-#include "core/drain_core.h"
+#include "stop/machine_core.h"
 #include "stop/outcome_core.h"
 
 /* @remaining: the cluster's last count of leaders, or DRAIN_UNKNOWN. The caller adds the forced moves. */

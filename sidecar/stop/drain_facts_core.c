@@ -1,5 +1,5 @@
 /* What others want to know of a drain. Pure, and changes nothing. */
-#include "core/wait_core.h"
+#include "stop/wait_core.h"
 
 bool drain_is_stalled(const struct drain *d, int64_t now_ms)
 {
@@ -9,7 +9,7 @@ bool drain_is_stalled(const struct drain *d, int64_t now_ms)
 bool drain_may_extend(const struct drain *d, int64_t now_ms)
 {
         /* Progress without a controller there is none: partitions move because it answers. */
-        return drain_phase_is_active(d->state) && (drain_is_blocked(d) || now_ms < drain_limit_ms(d)) &&
+        return drain_phase_is_active(d->state) && (drain_is_blocked(d) || now_ms < d->deadline_ms) &&
                now_ms < wait_contact_limit_ms(d);
 }
 

@@ -1,5 +1,5 @@
-/* What the reasons of drain_core.h are called, for machines and for people. */
-#include "core/drain_core.h"
+/* What the reasons of machine_core.h are called, for machines and for people. */
+#include "stop/machine_core.h"
 
 static const struct {
         const char *name, *text;

@@ -7,24 +7,24 @@
  *   - `drained` is entered only on positive evidence: the controller and the broker itself both said 0 in one
  *     round of polls, and said so again in the next one with no move in between (L1: unknown is never zero);
  *   - one budget bounds the whole of it (L2), one shorter budget bounds being without a controller (L5);
- *     struct drain_terms says when they are extended;
+ *     struct stop_terms says when they are extended;
  *   - every known endpoint is tried before a sleep (L3).
  *
  *          START                 PUT accepted             both views are 0
  *   idle --------> requesting ----------------> draining <-----------------> confirming --> drained
  *   or ended            ^  controller forgot us    |       some view is not        |
  *                       '--------------------------+-------------------------------'
- *   any of these:  deadline       -> incomplete (proceed, hold at its limit) | undoing (abort)
+ *   any of these:  deadline       -> incomplete
  *                  no controller  -> no_controller, or incomplete when ZooKeeper is known to be the cause
- *                  400, 401, 403  -> the deadline's policy, at once; a hook retries a 401 or 403 until then
- *                  410            -> stale     404 -> unknown_broker       (L3, D2: nothing is left to do)
+ *                  rejection      -> incomplete; a hook retries until its deadline
+ *                  its epoch is over -> stale     it is not registered -> unknown_broker
  *                  broker exited  -> broker_gone
  *                  it is of another host -> incomplete, at once
  *                  UNDO           -> undoing --> aborted   (also from idle and from the ended states),
  *                                    or unknown_broker
  *                  cluster stop   -> cluster_stop          (D8: nothing is moved, nobody waits)
  *                  the driver clears the stop -> cleared   (the broker moves its leaders on SIGTERM)
- *                  a failure under terms that decline -> undoing --> that failure
+ *                  a failure of a caller that may withdraw -> undoing --> that failure
  *   requesting -- another broker holds the slot (D3) ---> waiting_for_slot -----.
  *       '-------- stopping it is not safe yet (D4) -----> waiting_for_in_sync --+- granted --> draining
  *   drained, incomplete: the broker stays masked while its lease of the slot is renewed; once the controller
@@ -38,9 +38,7 @@
 #include "base/util.h"
 #include "stop/queue_core.h"
 #include "stop/ruling_core.h"
-#include "core/request_core.h"
-
-#define DRAIN_NEVER INT64_MAX
+#include "stop/plan_core.h"
 
 enum drain_phase {
         DRAIN_IDLE,
@@ -86,9 +84,18 @@ enum drain_why {
         N_DRAIN_WHYS
 };
 
-enum drain_unsafe { DRAIN_UNSAFE_WAIT, DRAIN_UNSAFE_REFUSE, DRAIN_UNSAFE_FORCE }; /* L4, D4 */
-
-enum drain_policy { DRAIN_PROCEED, DRAIN_HOLD, DRAIN_ABORT, DRAIN_BLOCK, N_DRAIN_POLICIES }; /* L4 */
+/* Why a controller has rejected a request. The drivers derive it from their protocols. */
+enum drain_refusal {
+        REFUSAL_UNAVAILABLE, /* another endpoint, or a later attempt, may succeed */
+        REFUSAL_INVALID,
+        REFUSAL_DENIED, /* for its credentials, or by a ruling */
+        REFUSAL_UNKNOWN_NODE,
+        REFUSAL_STALE,  /* the broker epoch that it names is over */
+        REFUSAL_UNDONE, /* the drain that it names is over */
+        REFUSAL_BUSY,   /* the broker drains under another ID */
+        REFUSAL_WAIT,   /* for the cause in its ruling; without one, the controller sheds load */
+        N_DRAIN_REFUSALS
+};
 
 /* What the controller calls the state of a drain. */
 enum controller_drain_state {
@@ -144,45 +151,18 @@ struct node_probe {
         bool has_unrelated_absentee;
 };
 
-struct drain_params {             /* durations in milliseconds */
-        int64_t deadline_ms;      /* of the whole drain, the reserve already taken off (L2) */
-        int64_t hard_limit_ms;    /* policy `hold` waits until here; at least deadline_ms */
-        int64_t no_controller_ms; /* without any controller's answer (L5) */
-        int64_t broker_silent_ms; /* the controller says 0 and the broker itself says nothing */
-        int64_t settle_ms;        /* leads nothing, but the controller still takes it out of ISRs */
-        int64_t undo_ms;          /* of policy `abort`; who asks for an undo has no_controller_ms */
-        int64_t stall_ms;         /* no partition moved for so long: say so */
-        int64_t poll_ms;          /* between two rounds of polls */
-        int64_t backoff_min_ms, backoff_max_ms;
-        enum drain_policy policy;
-        enum drain_unsafe unsafe;
-        /* L4: partitions with one replica go offline with their broker; only an operator can change that. */
-        enum single_replica_policy single;
-        int64_t force_ms; /* before the limit: then what can be moved is moved, safe or not */
-        struct drain_terms terms;
-        bool local;        /* a service on the broker's host is stopping it */
-        bool unattended;   /* see struct stop_request */
-        bool watched;      /* the exit of its process will be noticed */
-        bool overruled;    /* an operator has forced the stop, or declared a cluster shutdown */
-        bool stops_anyway; /* no caller can refrain from the stop: it waits, or it goes ahead */
-        bool restarts, keeps_disk;
-        bool only_dead;   /* see struct exit_terms */
-        bool in_shutdown; /* this sidecar has declared one, which holds until the cluster says otherwise */
-};
-
 enum drain_event_type {
-        DRAIN_EV_START,              /* begin; .epoch if the incarnation is known, else DRAIN_UNKNOWN */
+        DRAIN_EV_START,              /* after drain_prepare() */
         DRAIN_EV_TICK,               /* the time asked for in effects.wake_ms has come */
-        DRAIN_EV_CONTROLLER_ANSWER,  /* .http_status 200..202 and a well-formed body in .controller */
-        DRAIN_EV_CONTROLLER_REFUSAL, /* any other .http_status; .zookeeper_down if the body blames ZooKeeper
-                                      */
+        DRAIN_EV_CONTROLLER_ANSWER,  /* .controller */
+        DRAIN_EV_CONTROLLER_REFUSAL, /* .refusal; .zookeeper_down if it blames ZooKeeper */
         DRAIN_EV_CONTROLLER_FAILED,  /* no answer, or bytes that are none */
         DRAIN_EV_BROKER_ANSWER,      /* .broker */
         DRAIN_EV_BROKER_FAILED,
         DRAIN_EV_WRONG_HOST,  /* whom it drains is not the broker that is being stopped */
         DRAIN_EV_BROKER_GONE, /* its process has ended */
         DRAIN_EV_UNDO,
-        DRAIN_EV_WITHDRAW, /* the caller has been interrupted; ignored unless its terms decline */
+        DRAIN_EV_WITHDRAW, /* the caller has been interrupted; ignored unless it may withdraw */
         DRAIN_EV_LOST,     /* the controller keeps an ended drain no longer: the broker may lead again */
         N_DRAIN_EVENTS
 };
@@ -191,18 +171,16 @@ struct drain_event {
         enum drain_event_type type;
         uint32_t random; /* fresh with every event */
         int endpoint; /* controller events: index of the endpoint that answered; -1: the one that was asked */
-        int http_status;
+        enum drain_refusal refusal;
         bool zookeeper_down;
-        bool drain_ended;     /* a refusal: the drain with our id is over */
         bool with_neighbours; /* the ruling covers other nodes, whose host goes down with the broker */
-        int64_t epoch;
+        bool in_shutdown; /* DRAIN_EV_START: this sidecar has declared one, and the cluster has not ended it
+                           */
         /* With a response or a refusal of the controller; zeroed where it has reported none. */
         struct ruling ruling;
         struct queue_report queue;
         struct progress ahead;
         struct proof_event proof;
-        struct stop_proof inherited; /* with DRAIN_EV_START: from the process that began the stop */
-
         struct node_probe probe; /* with DRAIN_EV_BROKER_FAILED */
         struct {                 /* the controller's view */
                 enum controller_drain_state state;
@@ -230,6 +208,7 @@ struct drain_effects {
 };
 
 struct drain {
+        struct stop_request request; /* with what other callers have added */
         struct drain_params params;
         enum drain_phase state;
         enum drain_why why;
@@ -249,8 +228,8 @@ struct drain {
         bool broker_silent;   /* it did not answer when it was asked last */
         bool ask_anew;        /* the next round asks for the drain again: what is asked for has changed */
         bool zookeeper_down;  /* as last heard */
-        int http_status;      /* of the last refusal */
-        int failures;         /* controller calls that failed since the last answer */
+        enum drain_refusal refusal; /* the last one */
+        int failures;               /* controller calls that failed since the last answer */
 
         int64_t epoch;
         int64_t process_ms; /* start time of the process that was seen in that epoch; 0: unknown */
@@ -267,7 +246,7 @@ struct drain {
         struct ruling ruling; /* of the last response; zeroed after a failure */
         struct stop_proof proof;
         struct progress ahead;
-        int64_t hard_ms;         /* the platform's limit, absolute */
+        int64_t platform_ms;     /* the platform's limit, absolute; or DRAIN_NEVER */
         struct node_probe probe; /* of the last request that failed */
         struct exit_watch watch;
         enum wait_exit exit;       /* its own, by which it has ended */
@@ -278,6 +257,7 @@ struct drain {
         bool hurried;              /* the deadline has overruled a wait */
 };
 
+/* An idle drain can already be undone, for which it needs @params. */
 void drain_init(struct drain *d, const struct drain_params *params, int n_endpoints);
 /* Endpoints may be learnt while the drain goes on; the number only grows. */
 void drain_set_endpoints(struct drain *d, int n_endpoints);

@@ -1,11 +1,11 @@
-/* The drain state machine. Pure: see drain_core.h for the diagram and the invariants. */
-#include "core/drain_core.h"
+/* The drain state machine. Pure: see machine_core.h for the diagram and the invariants. */
+#include "stop/machine_core.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
 
-#include "core/wait_core.h"
+#include "stop/wait_core.h"
 
 #define QUEUE_FRONT      8    /* waiters that poll at the full rate */
 #define FAR_BACK_POLL_MS 2000 /* added for the others, which must still notice a cluster shutdown */
@@ -56,25 +56,6 @@ static const struct {
         [DRAIN_LOST] = {"lost", ENDED, 75, ANEW},
         [DRAIN_CLEARED] = {"cleared", ENDED, 0, ANEW},
 };
-
-/* What an HTTP status other than success means to a drain (L3). Not listed: to be tried again elsewhere. */
-enum meaning { MEANS_RETRY, MEANS_REFUSED, MEANS_UNKNOWN_BROKER, MEANS_STALE, MEANS_BUSY, MEANS_THROTTLED };
-
-static const struct {
-        int status;
-        enum meaning meaning;
-} meanings[] = {
-        {400, MEANS_REFUSED}, {401, MEANS_REFUSED}, {403, MEANS_REFUSED},   {404, MEANS_UNKNOWN_BROKER},
-        {409, MEANS_BUSY},    {410, MEANS_STALE},   {429, MEANS_THROTTLED},
-};
-
-static enum meaning meaning_of(int http_status)
-{
-        for (size_t i = 0; i < ARRAY_SIZE(meanings); i++)
-                if (meanings[i].status == http_status)
-                        return meanings[i].meaning;
-        return MEANS_RETRY;
-}
 
 bool drain_phase_is_active(enum drain_phase s)
 {
@@ -154,7 +135,7 @@ static void end(struct drain *d, enum drain_phase verdict, enum drain_why why, i
 {
         /* An undo would end another host's drain, or call a cluster shutdown off. */
         bool undo_harms = why == DRAIN_WHY_WRONG_HOST || d->ruling.cause == CAUSE_CLUSTER_SHUTDOWN;
-        bool must_withdraw = d->params.terms.declines && (BIT(verdict) & FAILURES) && !undo_harms;
+        bool must_withdraw = stop_may_withdraw(&d->request) && (BIT(verdict) & FAILURES) && !undo_harms;
 
         if (d->declined != DRAIN_IDLE) {
                 /* If the undo has failed, the lease and the place expire, because nobody renews them. */
@@ -240,17 +221,6 @@ static void set_trouble(struct drain *d, enum drain_why why)
                 d->why = why;
 }
 
-/* L4. `hold` is not decided here: it moves the limit (drain_limit_ms()), past which it proceeds like the
- * default.
- */
-static void apply_policy(struct drain *d, enum drain_why why, int64_t now_ms, struct drain_effects *fx)
-{
-        if (d->params.policy == DRAIN_ABORT && !d->params.terms.declines)
-                start_undo(d, why, now_ms, fx);
-        else
-                end(d, DRAIN_INCOMPLETE, why, now_ms, fx);
-}
-
 /* L5; R27. When ZooKeeper is known to be what is missing, the cluster does have a controller or would have
  * one: the honest verdict is that the drain is incomplete. */
 static void give_up_without_controller(struct drain *d, int64_t now_ms, struct drain_effects *fx)
@@ -271,9 +241,14 @@ static enum drain_why why_too_late(const struct drain *d)
         return wait_withholds_verdict(d) ? wait_why(wait_own_ruling(d).cause) : DRAIN_WHY_DEADLINE;
 }
 
-static bool never_reached(const struct drain *d)
+/* Whether the deadline has expired for want of a controller. */
+static bool lacks_contact(const struct drain *d, int64_t now_ms)
 {
-        return d->contact_ms == d->started_ms && d->remaining == DRAIN_UNKNOWN;
+        bool was_never_reached = d->contact_ms == d->started_ms && d->remaining == DRAIN_UNKNOWN;
+        bool is_silent = (d->failures > 0 || d->zookeeper_down) && d->why != DRAIN_WHY_REFUSED &&
+                         now_ms - d->contact_ms >= d->params.budgets.no_controller_ms;
+
+        return was_never_reached || is_silent;
 }
 
 /* Every budget, on every event. */
@@ -283,10 +258,10 @@ static void check_budgets(struct drain *d, int64_t now_ms, struct drain_effects 
 
         if (expired == WAIT_DEADLINE && d->state == DRAIN_UNDOING)
                 end(d, DRAIN_ABORTED, DRAIN_WHY_UNDO_FAILED, now_ms, fx);
-        else if (expired == WAIT_NO_CONTROLLER || (expired == WAIT_DEADLINE && never_reached(d)))
+        else if (expired == WAIT_NO_CONTROLLER || (expired == WAIT_DEADLINE && lacks_contact(d, now_ms)))
                 give_up_without_controller(d, now_ms, fx);
         else if (expired == WAIT_DEADLINE)
-                apply_policy(d, why_too_late(d), now_ms, fx);
+                end(d, DRAIN_INCOMPLETE, why_too_late(d), now_ms, fx);
         else if (expired == WAIT_BROKER_SILENT)
                 end(d, DRAIN_INCOMPLETE, DRAIN_WHY_BROKER_SILENT, now_ms, fx);
 }
@@ -348,7 +323,7 @@ static void compare_views(struct drain *d, int64_t now_ms)
 /* Moving the leaders in a hurry does not make the stop safe, so that is no success. */
 static void succeed(struct drain *d, enum drain_phase verdict, int64_t now_ms, struct drain_effects *fx)
 {
-        bool ran_out_of_time = d->hurried && !d->params.overruled;
+        bool ran_out_of_time = d->hurried && !stop_is_overruled(&d->request);
 
         d->ruling.gap = MAX(d->ruling.gap, wait_own_ruling(d).gap);
         if (ran_out_of_time && stop_gap_may_be_unsafe(d->ruling.gap))
@@ -498,7 +473,7 @@ static bool leaders_are_stranded(const struct drain *d, const struct drain_event
         bool is_accepted = ev->ruling.decision == RULING_GO &&
                            (ev->ruling.gap == GAP_TOO_FEW_REPLICAS || stop_gap_may_be_unsafe(ev->ruling.gap));
 
-        bool is_forced = d->params.stops_anyway && ev->ruling.cause == CAUSE_REPLICAS;
+        bool is_forced = stop_is_inevitable(&d->request) && ev->ruling.cause == CAUSE_REPLICAS;
 
         return is_stuck && (ev->with_neighbours || is_forced) && is_accepted;
 }
@@ -533,7 +508,7 @@ static void on_wait(struct drain *d, const struct drain_event *ev, int64_t now_m
 static void on_cluster_stop(struct drain *d, int64_t now_ms, struct drain_effects *fx)
 {
         /* No stop takes its turn now, so no restart is safe. The stop of a single node has no such cause. */
-        if (d->params.terms.declines && d->ruling.cause == CAUSE_CLUSTER_SHUTDOWN)
+        if (stop_may_withdraw(&d->request) && d->ruling.cause == CAUSE_CLUSTER_SHUTDOWN)
                 end(d, DRAIN_INCOMPLETE, DRAIN_WHY_UNSAFE, now_ms, fx);
         else
                 end(d, DRAIN_CLUSTER_STOP, DRAIN_WHY_NONE, now_ms, fx);
@@ -590,7 +565,8 @@ static void on_unknown_broker(struct drain *d, enum drain_call call, uint32_t ra
                               struct drain_effects *fx)
 {
         /* This host's broker has yet to report what it leads, and unknown is not zero. */
-        if (d->params.local && d->leaders == DRAIN_UNKNOWN && d->broker_asked && !d->broker_silent) {
+        if (stop_is_local(&d->request) && d->leaders == DRAIN_UNKNOWN && d->broker_asked &&
+            !d->broker_silent) {
                 retry_elsewhere(d, call, random, fx);
                 return;
         }
@@ -617,7 +593,7 @@ static void await_credentials(struct drain *d, enum drain_call call, uint32_t ra
         d->why = DRAIN_WHY_REFUSED;
 }
 
-/* 400, 401, 403: for an operator, the policy speaks at once (L3, L4); `hold` does go on trying. */
+/* An operator's command fails immediately, so that the operator can correct it. */
 static void on_refused(struct drain *d, enum drain_call call, uint32_t random, int64_t now_ms,
                        struct drain_effects *fx)
 {
@@ -625,47 +601,48 @@ static void on_refused(struct drain *d, enum drain_call call, uint32_t random, i
                 end(d, DRAIN_ABORTED, DRAIN_WHY_UNDO_FAILED, now_ms, fx);
         } else if (wait_outlasts_rejection(d)) {
                 await_credentials(d, call, random, now_ms, fx);
-        } else if (d->params.policy == DRAIN_HOLD || drain_blocks(d)) {
+        } else if (wait_outlasts_refusal(d)) {
                 retry_elsewhere(d, call, random, fx);
                 d->why = DRAIN_WHY_REFUSED;
         } else {
-                apply_policy(d, DRAIN_WHY_REFUSED, now_ms, fx);
+                end(d, DRAIN_INCOMPLETE, DRAIN_WHY_REFUSED, now_ms, fx);
         }
 }
 
 static void on_refusal(struct drain *d, const struct drain_event *ev, int64_t now_ms,
                        struct drain_effects *fx)
 {
-        enum meaning meaning = meaning_of(ev->http_status);
-        bool nothing_left = meaning == MEANS_UNKNOWN_BROKER || meaning == MEANS_STALE;
+        enum drain_refusal refusal = ev->refusal;
+        bool nothing_left =
+                refusal == REFUSAL_UNKNOWN_NODE || refusal == REFUSAL_STALE || refusal == REFUSAL_UNDONE;
         enum drain_call call = d->call;
 
         d->call = DRAIN_CALL_NONE;
-        d->http_status = ev->http_status;
-        if (meaning == MEANS_THROTTLED && ev->ruling.decision != RULING_NONE && d->state != DRAIN_UNDOING) {
+        d->refusal = refusal;
+        if (refusal == REFUSAL_WAIT && ev->ruling.decision != RULING_NONE && d->state != DRAIN_UNDOING) {
                 on_wait(d, ev, now_ms, fx);
-        } else if (ev->drain_ended && d->state != DRAIN_UNDOING) {
+        } else if (refusal == REFUSAL_UNDONE && d->state != DRAIN_UNDOING) {
                 end(d, DRAIN_ABORTED, DRAIN_WHY_CANCELLED, now_ms, fx);
-        } else if (meaning == MEANS_RETRY) {
+        } else if (refusal == REFUSAL_UNAVAILABLE) {
                 d->zookeeper_down |= ev->zookeeper_down;
                 retry_elsewhere(d, call, ev->random, fx);
                 set_trouble(d, d->zookeeper_down ? DRAIN_WHY_ZOOKEEPER : DRAIN_WHY_NO_CONTROLLER);
-        } else if (meaning == MEANS_REFUSED) {
+        } else if (refusal == REFUSAL_INVALID || refusal == REFUSAL_DENIED) {
                 on_refused(d, call, ev->random, now_ms, fx);
         } else if (d->state == DRAIN_UNDOING && nothing_left) {
                 /* Who asks for it may have mistyped the id, and leave the broker that was meant drained. */
-                bool mistaken = meaning == MEANS_UNKNOWN_BROKER && d->why == DRAIN_WHY_UNDONE;
+                bool mistaken = refusal == REFUSAL_UNKNOWN_NODE && d->why == DRAIN_WHY_UNDONE;
 
                 end(d, mistaken ? DRAIN_UNKNOWN_BROKER : DRAIN_ABORTED, mistaken ? DRAIN_WHY_NONE : d->why,
                     now_ms, fx);
-        } else if (meaning == MEANS_UNKNOWN_BROKER) {
+        } else if (refusal == REFUSAL_UNKNOWN_NODE) {
                 on_unknown_broker(d, call, ev->random, now_ms, fx);
-        } else if (meaning == MEANS_STALE) {
+        } else if (refusal == REFUSAL_STALE) {
                 on_epoch_over(d, DRAIN_STALE, now_ms, fx);
         } else {
-                d->contact_ms = now_ms; /* 409, 429: a controller said this, so there is one */
+                d->contact_ms = now_ms; /* only a controller gives these refusals */
                 retry_elsewhere(d, call, ev->random, fx);
-                if (meaning == MEANS_BUSY)
+                if (refusal == REFUSAL_BUSY)
                         set_trouble(d, DRAIN_WHY_BUSY);
         }
 }
@@ -762,19 +739,21 @@ static void note_ruling(struct drain *d, const struct drain_event *ev, int64_t n
 
 static void on_start(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
 {
-        struct drain_params params = d->params;
+        const struct drain_params params = d->params;
+        const struct stop_request request = d->request;
         enum drain_phase state = d->state;
         int n_endpoints = d->n_endpoints, endpoint = d->endpoint;
 
         drain_init(d, &params, n_endpoints);
+        d->request = request;
         d->state = state;
         d->endpoint = endpoint;
         d->started_ms = d->progress_ms = d->contact_ms = now_ms;
         wait_start(d, now_ms);
-        d->epoch = ev->epoch;
-        d->process_ms = ev->epoch == DRAIN_UNKNOWN ? 0 : ev->inherited.process_ms;
-        d->proof = ev->inherited;
-        d->all_stopping = params.in_shutdown;
+        d->epoch = request.epoch;
+        d->process_ms = request.epoch == DRAIN_UNKNOWN ? 0 : request.proof.process_ms;
+        d->proof = request.proof;
+        d->all_stopping = ev->in_shutdown;
         set_state(d, DRAIN_REQUESTING);
         ask_broker(d, fx);
 }
@@ -815,7 +794,7 @@ static void dispatch(struct drain *d, const struct drain_event *ev, int64_t now_
                         end(d, DRAIN_BROKER_GONE, DRAIN_WHY_NONE, now_ms, fx);
                 break;
         case DRAIN_EV_WITHDRAW:
-                if (d->params.terms.declines && d->state != DRAIN_UNDOING)
+                if (stop_may_withdraw(&d->request) && d->state != DRAIN_UNDOING)
                         end(d, DRAIN_SKIPPED, DRAIN_WHY_TERMINATED, now_ms, fx);
                 break;
         case DRAIN_EV_START:
@@ -824,6 +803,14 @@ static void dispatch(struct drain *d, const struct drain_event *ev, int64_t now_
         case N_DRAIN_EVENTS:
                 break;
         }
+}
+
+/* An undo is requested during a withdrawal. Its caller needs to know whether the undo succeeds. */
+static void adopt_withdrawal(struct drain *d, int64_t now_ms)
+{
+        d->declined = DRAIN_IDLE;
+        d->why = DRAIN_WHY_UNDONE;
+        wait_start_undo(d, true, now_ms);
 }
 
 void drain_handle(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *ret)
@@ -837,6 +824,8 @@ void drain_handle(struct drain *d, const struct drain_event *ev, int64_t now_ms,
                 on_start(d, ev, now_ms, ret);
         else if (ev->type == DRAIN_EV_UNDO && d->state != DRAIN_UNDOING)
                 start_undo(d, DRAIN_WHY_UNDONE, now_ms, ret);
+        else if (ev->type == DRAIN_EV_UNDO && d->declined != DRAIN_IDLE)
+                adopt_withdrawal(d, now_ms);
         else if (ev->type == DRAIN_EV_LOST && (states[d->state].next & BIT(DRAIN_LOST)))
                 end(d, DRAIN_LOST, DRAIN_WHY_SLOT_LOST, now_ms, ret);
         else if (active)
@@ -850,12 +839,14 @@ void drain_handle(struct drain *d, const struct drain_event *ev, int64_t now_ms,
         }
         if (drain_phase_is_active(d->state))
                 ret->wake_ms = MIN(d->next_ms, wait_next_ms(d));
+        d->request.proof = d->proof;
         drain_check(d);
 }
 
 void drain_init(struct drain *d, const struct drain_params *params, int n_endpoints)
 {
         *d = (struct drain){
+                .request = {.caller = BY_OPERATOR, .terms.at_limit = LIMIT_REPORTS},
                 .params = *params,
                 .state = DRAIN_IDLE,
                 .silent_ms = DRAIN_NEVER,

@@ -1,5 +1,5 @@
 /* What a caller requests of a stop. It passes whole from the command, through the sidecar, to the driver.
- * Pure; any thread.
+ * plan_core.h makes one. Pure; any thread.
  *
  * Its JSON form is released twice: as the members of a request on the control socket, and as those of the
  * saved drain. */
@@ -8,60 +8,60 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "base/stop_intent.h"
-#include "stop/proof_core.h"
 #include "stop/exits_core.h"
 #include "stop/host_stop_core.h"
+#include "stop/proof_core.h"
+#include "stop/terms.h"
 
 #define DRAIN_TEXT_MAX     256  /* bytes of a drain ID, reason or requester, with the NUL */
 #define DRAIN_UNKNOWN      (-1) /* a count or an epoch that has not been reported; never to be read as 0 */
 #define INVOCATION_ID_SIZE 33
 
-/* How long the caller can wait. Zeroed, the deadline is fixed. */
-struct drain_terms {
-        bool elastic;   /* no deadline was set, so it counts from the last progress */
-        bool unlimited; /* the platform can wait without a limit */
-        bool blocks;   /* DRAIN_BLOCK applies, which requires `unlimited`; otherwise it means DRAIN_PROCEED */
-        bool declines; /* the caller stops the broker only after a success, so the deadline forces nothing */
+/* Who requests the stop. If two callers share a drain, the later one in this list governs it. */
+enum stop_caller {
+        BY_EVICTION,
+        BY_ROLL,
+        BY_ROLL_JOB,   /* the roll of a chart, which no operator watches */
+        BY_TURN,       /* drain --wait --restart --before-stop, and stepdown restart */
+        BY_OPERATOR,   /* drain */
+        BY_SCRIPT,     /* drain --before-stop, with a deadline or without --wait */
+        BY_LOGIND,     /* the head start of shutdown.delay */
+        BY_SUPERVISOR, /* drain --wait --before-stop */
+        BY_POD_HOOK,   /* the same in a pod */
+        BY_PRESTOP,    /* stepdown-hook */
+        BY_SERVICE,    /* ExecStop= */
+        BY_REBOOT,     /* the same in a reboot, or in a unit whose timeout cannot be extended */
+        BY_POWEROFF,
+        N_STOP_CALLERS
 };
-
-/* Whether the wait can outlast any deadline. */
-static inline bool drain_terms_are_open(struct drain_terms t)
-{
-        return t.blocks || (t.elastic && t.unlimited);
-}
 
 struct stop_request {
         char drain_id[DRAIN_TEXT_MAX]; /* empty: a new drain */
         char reason[DRAIN_TEXT_MAX], requested_by[DRAIN_TEXT_MAX];
-        enum stop_intent intent;
+        enum stop_caller caller;
+        struct stop_terms terms;
         enum host_scope host;
-        struct drain_terms terms;
         struct stop_proof proof; /* gathered so far */
         int64_t epoch;           /* DRAIN_UNKNOWN: whichever is registered */
-        int64_t deadline_ms;     /* from now; 0: as configured */
         int64_t started_real_ms; /* of a drain that is resumed; 0: now */
-        int64_t lease_ms;        /* undo the drain unless renewed within this time; 0: the default */
         bool replace;            /* take the slot from its holder; requires a reason */
-        bool force;              /* skip the safety check; requires a reason */
         bool cluster_stop;       /* the whole cluster is shutting down */
-        bool before_stop; /* SIGTERM follows, so a broker that moves its own leaders needs only clearance */
-        bool unattended;  /* no operator could correct rejected credentials and repeat the request */
-        bool keeps_disk;  /* it starts again with the same log directories. Each process derives this itself.
-                           */
+        /* SIGTERM follows for every caller, so a broker that moves its own leaders needs only clearance. */
+        bool before_stop;
+        bool keeps_disk; /* it starts again with the same log directories; each process derives this itself */
 
-        /* The service on this host, or the container in this pod, is being stopped, whatever its ID. */
-        bool local_stop;
+        /* Of a local stop. */
         int64_t main_pid;                       /* its process; 0: unknown */
         char invocation_id[INVOCATION_ID_SIZE]; /* of its unit; may be empty */
+};
 
-        /* The client sets these for each call to a driver. They are neither sent nor saved. */
+/* What the client adds to each call of a driver. It is neither sent to the sidecar nor saved. */
+struct stop_attempt {
         int32_t last_leaders;       /* with `queues`: the count in the previous response, or DRAIN_UNKNOWN */
-        bool hurried;               /* only the approaching deadline set `force` */
-        bool may_decline;           /* no stop follows the deadline, so it must not force a move */
         bool strict;                /* also reject a stop that is unsafe for good */
         bool queues;                /* the client is waiting, and polls steadily enough to keep a place */
         bool renew_only;            /* a poll after the verdict, which must not start a drain */
+        bool withdraws;             /* an undo that concerns only the client's own drain */
         bool is_stalled, only_dead; /* see struct exit_terms */
         bool awaits_records_check;  /* the client has evidence for an exit that records at risk close */
 };
@@ -70,15 +70,17 @@ struct stop_request {
 struct stop_request stop_request_of_drain(const char *drain_id);
 /* Sets the two texts, which may be NULL. */
 void stop_request_describe(struct stop_request *r, const char *reason, const char *requested_by);
-/* Adds the request @next of a caller that joins the drain of @r. */
+/* Adds the request @next of a caller that joins the drain of @r. It leaves the deadline to drain_join(). */
 void stop_request_merge(struct stop_request *r, const struct stop_request *next);
 
 /* NULL if out of memory. */
 json_t *stop_request_to_json(const struct stop_request *r);
-/* Every member is optional. Returns NULL, or the error code of the control socket for an invalid one. */
+/* Every member is optional, and stop_plan_complete() supplies the rest. Returns NULL, or the error code of
+ * the control socket for an invalid member. */
 const char *stop_request_from_json(const json_t *o, struct stop_request *ret) must_check;
 
-/* The member `terms` of a request, a status and the saved drain. NULL if out of memory. */
-json_t *drain_terms_to_json(struct drain_terms terms);
+/* The member `terms` of a request, a status and the saved drain. @t says what happens if the deadline does
+ * expire, and @is_held that it moves ahead for now. NULL if out of memory. */
+json_t *stop_terms_to_json(const struct stop_terms *t, bool is_held);
 /* Reads that member of @parent. Without it, the deadline is fixed. */
-struct drain_terms drain_terms_from_json(const json_t *parent);
+struct stop_terms stop_terms_from_json(const json_t *parent, bool *ret_is_held);

@@ -1,4 +1,4 @@
-#include "core/own_exit_core.h"
+#include "stop/own_exit_core.h"
 
 static struct exit_observation observe_expiry(const struct drain *d)
 {
@@ -12,7 +12,7 @@ static struct exit_observation observe_expiry(const struct drain *d)
                 /* Nodes with renewed certificates cannot rejoin singly while their peers' have expired. */
                 .follows_absentee = d->probe.has_unrelated_absentee,
                 /* Only the broker's return on the same disk is safe for records that nobody can count. */
-                .risks_records = is_judged ? d->ruling.cause == CAUSE_LAST_REPLICA : !d->params.keeps_disk,
+                .risks_records = is_judged ? d->ruling.cause == CAUSE_LAST_REPLICA : !d->request.keeps_disk,
         };
 }
 
@@ -26,7 +26,7 @@ struct exit_observation own_exit_observe(const struct drain *d)
         if (!d->broker_silent && d->is_disowned && d->why == DRAIN_WHY_DISAGREE)
                 return (struct exit_observation){.exit = EXIT_OUTSIDE_CLUSTER, .has_witness = true};
         /* From another host, a firewall looks the same as a hung broker. */
-        if (!d->broker_silent || !d->params.local)
+        if (!d->broker_silent || !stop_is_local(&d->request))
                 return (struct exit_observation){0};
         if (p->is_outside)
                 return (struct exit_observation){
@@ -35,7 +35,8 @@ struct exit_observation own_exit_observe(const struct drain *d)
                 return observe_expiry(d);
         /* The exit of a process that is watched ends the drain anyway, so that one still runs. */
         if (p->contact == CONTACT_REFUSED)
-                return (struct exit_observation){.exit = d->params.watched ? EXIT_OUTSIDE_CLUSTER : EXIT_DEAD,
+                return (struct exit_observation){.exit = d->request.main_pid > 0 ? EXIT_OUTSIDE_CLUSTER
+                                                                                 : EXIT_DEAD,
                                                  .has_witness = p->host == HOST_FINDS_NO_LISTENER,
                                                  .starts_outage = is_listed};
         /* No partition accepts acks=all writes while a frozen broker is in its ISR, so it does not matter
@@ -48,9 +49,9 @@ struct exit_observation own_exit_observe(const struct drain *d)
 
 static struct exit_terms terms_of(const struct drain *d)
 {
-        return (struct exit_terms){.budgets = {d->params.no_controller_ms, d->params.broker_silent_ms},
+        return (struct exit_terms){.budgets = d->params.budgets,
                                    .only_dead = d->params.only_dead,
-                                   .restarts = d->params.restarts};
+                                   .restarts = d->request.terms.intent == STOP_INTENT_RESTART};
 }
 
 enum exit_finding own_exit_judge(const struct drain *d, int64_t now_ms)

@@ -1,4 +1,4 @@
-#include "core/drain_evidence_core.h"
+#include "stop/drain_evidence_core.h"
 
 #include "base/json_get.h"
 #include "stop/ruling_json.h"

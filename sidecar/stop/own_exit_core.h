@@ -3,7 +3,7 @@
  * These exits need no ruling, because a dead or hung node may be the reason why there is none. */
 #pragma once
 
-#include "core/drain_core.h"
+#include "stop/machine_core.h"
 
 /* The observation after a request to the node. `probe` of @d says how it has ended. */
 struct exit_observation own_exit_observe(const struct drain *d);
