@@ -8,6 +8,7 @@ sidecar_lib = static_library('sidecar', files(
         'stop/drain_facts_core.c',
         'stop/drain_names.c',
         'stop/own_exit_core.c',
+        'stop/phase_core.c',
         'stop/plan_core.c',
         'stop/request_core.c',
         'stop/run_core.c',

@@ -136,7 +136,7 @@ static int add_prefixed(struct loader *l, size_t row, const char *key, const cha
 
 static bool gives_way(const struct config_row *row, const char *text)
 {
-        return row->default_may_repeat && text && strcmp(row->default_text, text) == 0;
+        return row->default_may_repeat && text && strcasecmp(row->default_text, text) == 0;
 }
 
 int loader_take(struct loader *l, const char *origin, size_t line, const char *key, const char *text)
@@ -447,19 +447,18 @@ static int store_int(struct loader *l, const struct config_row *row, const char 
         return 0;
 }
 
-/* A bare number is milliseconds here but seconds on the command line, so its author may have meant either. */
-static void warn_without_unit(const struct config_row *row, const char *origin, const char *text)
+/* A bare number is seconds on the command line and milliseconds in Kafka's files, so its author may have
+ * meant either. */
+static int require_unit(struct loader *l, const struct config_row *row, const char *origin, const char *text)
 {
-        char message[256];
-        int64_t ms;
+        int64_t n;
 
-        if (parse_int64(text, 1, INT64_MAX, &ms) < 0 || config_key_has_unit(row->key))
-                return;
-        (void)snprintf(message, sizeof(message),
-                       "%s has no unit and is read as %" PRId64 " milliseconds; write %" PRId64
-                       "ms, or %" PRId64 "s for seconds",
-                       row->key, ms, ms, ms);
-        slog_warning("duration-without-unit", message, SL_STR("key", row->key), SL_STR("origin", origin));
+        if (parse_int64(text, 1, INT64_MAX, &n) < 0 || config_key_has_unit(row->key))
+                return 0;
+        return loader_fail(l,
+                           "%s: '%s' is '%s', which has no unit; write %" PRId64 "s for seconds, or %" PRId64
+                           "ms for milliseconds",
+                           origin, row->key, text, n, n);
 }
 
 /* Kafka writes "no limit" as -1: a bare negative number is taken where the row's range includes it. */
@@ -469,6 +468,9 @@ static int store_duration(struct loader *l, const struct config_row *row, const 
         int64_t min, max, v;
         int r;
 
+        r = require_unit(l, row, origin, text);
+        if (r < 0)
+                return r;
         int_bounds(row, &min, &max);
         r = parse_duration_ms(text, 1, &v);
         if (r == -EINVAL)
@@ -479,7 +481,7 @@ static int store_duration(struct loader *l, const struct config_row *row, const 
                         "%s: '%s' is '%s', but must be a duration such as 250ms, 30s, 25min or 1h, from "
                         "%" PRId64 " to %" PRId64 " milliseconds",
                         origin, row->key, text, min, max);
-        warn_without_unit(row, origin, text);
+
         *(int64_t *)to = v;
         return 0;
 }
@@ -499,7 +501,7 @@ static int store_enum(struct loader *l, const struct config_row *row, const char
         int r;
 
         for (int i = 0; row->choices[i]; i++)
-                if (strcmp(text, row->choices[i]) == 0) {
+                if (strcasecmp(text, row->choices[i]) == 0) {
                         *(int *)to = i;
                         return 0;
                 }
@@ -568,9 +570,13 @@ static int store_row(struct loader *l, const struct config_row *row, const struc
         return row->type == CONFIG_STRING ? store_string(l, row, "default", "", to) : 0;
 }
 
-static int load(struct loader *l, const char *const *overrides)
+static int load(struct loader *l, const struct config_sources *from)
 {
+        const char *const *overrides = from->overrides;
         int r = l->path ? read_path(l) : 0;
+
+        if (from->salvages && r != -ENOMEM)
+                r = 0;
 
         if (r == 0 && l->env_prefix)
                 r = read_environment(l);
@@ -596,7 +602,7 @@ int config_read(const struct config_row *rows, size_t n_rows, const struct confi
         l.settings = calloc(n_rows, sizeof(*l.settings));
         if (!l.settings)
                 return -ENOMEM;
-        r = load(&l, from->overrides);
+        r = load(&l, from);
         outcome->properties = l.properties;
         outcome->filled = r == 0;
         if (r == 0 && l.n_problems > 0)

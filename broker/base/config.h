@@ -15,8 +15,8 @@ enum config_type {
         CONFIG_INT32,       /* int32_t, within min..max */
         CONFIG_INT64,       /* int64_t, within min..max */
         CONFIG_BOOL,        /* bool */
-        CONFIG_DURATION_MS, /* int64_t; "30s" or a bare number of milliseconds */
-        CONFIG_ENUM,        /* int; one of `choices`, the index is stored */
+        CONFIG_DURATION_MS, /* int64_t; "30s"; a bare number only if it is 0, or the key names its unit */
+        CONFIG_ENUM,        /* int; one of `choices` in any letter case; the index is stored */
         CONFIG_PREFIXED,    /* struct buf of "key\0value\0", later ones winning; the row's key ends in '*' */
 };
 
@@ -57,6 +57,7 @@ struct config_sources {
         const char *path, *env_prefix;
         const char *const *overrides; /* "key=value", NULL-terminated */
         const struct config_dialect *dialect;
+        bool salvages; /* fill the target even if the file, or the rest of it, cannot be read */
 };
 
 struct config_outcome {

@@ -510,6 +510,26 @@ static void check_admin(const struct broker_config *c, char **error)
                                      c->admin_advertised);
 }
 
+/* A client that another broker redirects to such an address would reach its own host, so no stop in the
+ * cluster could be checked while this broker is the controller. */
+static void check_admin_reach(const struct broker_config *c, char **error)
+{
+        const struct listener kafka = broker_config_inter_broker(c)->advertised;
+        struct listener admin;
+
+        /* An operator who advertises a loopback address explicitly has all brokers on one host. */
+        if (c->admin_advertised[0] != '\0' || listener_parse_address(c->admin_listener, &admin) < 0)
+                return;
+        if (listener_is_loopback(&admin) && !listener_is_loopback(&kafka))
+                (void)config_problem(
+                        error,
+                        "admin.listener is %s, which brokers on other hosts cannot reach: set it to "
+                        "an address of this host, such as :%u for all of them. If all brokers run on this "
+                        "host, set "
+                        "admin.advertised to %s instead",
+                        c->admin_listener, (unsigned)admin.port, c->admin_listener);
+}
+
 static void check_values(const struct broker_config *c, char **error)
 {
         char why[256];
@@ -557,7 +577,8 @@ void broker_config_admin(const struct broker_config *c, struct listener *ret_lis
 int broker_config_load(const char *path, const char *const *overrides, struct broker_config *ret,
                        char **ret_error)
 {
-        const struct config_sources from = {path, "STEPDOWN_", overrides, &kafka_dialect};
+        const struct config_sources from = {
+                .path = path, .env_prefix = "STEPDOWN_", .overrides = overrides, .dialect = &kafka_dialect};
         struct config_outcome outcome = {.given = ret->given};
         cleanup_with(freep) char *error = NULL;
         int r = config_read(rows, ARRAY_SIZE(rows), &from, ret, &outcome, &error);
@@ -569,6 +590,8 @@ int broker_config_load(const char *path, const char *const *overrides, struct br
                 check_listeners(ret, &error);
                 check_admin(ret, &error);
                 check_values(ret, &error);
+                if (!error)
+                        check_admin_reach(ret, &error);
         }
         if (r == 0 && error)
                 r = -EINVAL;

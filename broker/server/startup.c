@@ -402,18 +402,6 @@ static int listen_for_clients(struct server *s, const struct descriptor_shares *
         return start_net_loops(s);
 }
 
-/* A client that any other broker redirects here would be sent to itself, and drains of the whole cluster fail
- * while this broker is the controller. */
-static void warn_of_loopback(struct server *s, const struct listener *told)
-{
-        if (listener_is_loopback(told) &&
-            !listener_is_loopback(&broker_config_inter_broker(s->config)->advertised))
-                slog_warning("admin-not-reachable",
-                             "other hosts cannot reach this broker's admin listener: set admin.listener or "
-                             "admin.advertised to an address of this host",
-                             SL_STR("admin", s->admin_endpoint));
-}
-
 static struct http_files admin_files(const struct broker_config *c)
 {
         return (struct http_files){.prefix = "admin",
@@ -466,7 +454,6 @@ static int listen_for_admin(struct server *s, int max_connections, char **ret_er
                        strchr(told.host, ':') ? "http%s://[%s]:%u" : "http%s://%s:%u",
                        c->admin_tls_cert_file[0] ? "s" : "", told.host,
                        told.port ? told.port : admin_port(s->admin));
-        warn_of_loopback(s, &told);
         return 0;
 }
 

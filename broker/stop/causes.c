@@ -166,5 +166,5 @@ bool stop_gap_concerns_cluster(enum stop_gap gap)
 
 bool stop_gap_is_inherent(enum stop_gap gap)
 {
-        return gaps[gap].harm == INHERENT;
+        return gaps[gap].harm == INHERENT || gap == GAP_SINGLE_REPLICA;
 }

@@ -56,7 +56,8 @@ static enum effect plain_effect(enum stop_cause cause, const struct stop_facts *
         /* A rejected reboot would continue without the slot, so all hosts could go down together. */
         case CAUSE_HOST_UNKNOWN:
                 return f->cure[cause] == STOP_WAIT_NEVER ? ACCEPTED : DELAYS;
-        /* Creating a topic with one replica accepts its outages, unless the operator says otherwise. */
+        /* Creating a topic with one replica accepts its outages, unless the operator says otherwise. The
+         * verdict still admits them. */
         case CAUSE_SINGLE_REPLICA:
                 if (p.single == SINGLE_IGNORE)
                         return IGNORED;
@@ -139,6 +140,9 @@ struct ruling stop_ruling(const struct stop_facts *facts, struct stop_policy pol
                         ruling.cause = cause;
                 }
         }
+        /* Whatever the policy decides, those partitions go offline, and a verdict must admit that. */
+        if (holds(facts, CAUSE_SINGLE_REPLICA))
+                ruling.gap = MAX(ruling.gap, (enum stop_gap)GAP_SINGLE_REPLICA);
         /* Only another broker can end the existing outage, so the stop does not wait. But the outage may now
          * outlast that broker's return. */
         if (facts->prolongs_outage) {

@@ -279,6 +279,8 @@ static void note_host_ruling(struct drain_run *run, struct ruling ruling, struct
         bool concerns_host = run->core.request.host == HOST_GOES_DOWN || ruling.decision == RULING_WAIT;
         struct reason text;
 
+        ev->lost_ensemble =
+                run->core.request.host == HOST_GOES_DOWN && run->host.stop.ensemble == ENSEMBLE_STOPPED;
         run->failed_surveys += ruling.cause == CAUSE_HOST_UNKNOWN;
         ev->with_neighbours = run->core.request.host == HOST_GOES_DOWN && run->host.stop.n_neighbours > 0;
         if ((concerns_host && host_report_explain(&run->host, run->broker, ruling.cause, &text)) ||

@@ -410,7 +410,9 @@ static void add_progress(struct line *l, const struct drain_status *s)
         }
         if (s->remaining == DRAIN_UNKNOWN)
                 add(l, "Draining: waiting for %s",
-                    s->why == DRAIN_WHY_DISAGREE ? "the broker to register" : "a controller");
+                    s->why == DRAIN_WHY_DISAGREE     ? "the broker to register"
+                    : s->why == DRAIN_WHY_WRONG_HOST ? "a correct configuration"
+                                                     : "a controller");
         else
                 add(l, "Draining: %" PRId32 " leader partition%s remain%s", s->remaining,
                     s->remaining == 1 ? "" : "s", s->remaining == 1 ? "s" : "");

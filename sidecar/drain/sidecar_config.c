@@ -2,7 +2,9 @@
 #include "drain/sidecar_config.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -17,6 +19,8 @@
  * size, and the sidecar of a pod has 64 MiB. */
 #define BODY_CEILING   (512 * 1024)
 #define TOPIC_NAME_MAX 249
+#define SOCKET_DIR     "/run/stepdown-sidecar"
+#define SOCKET_NAME    "/ctl.sock"
 #define REDIRECTS      3
 #define DAY_MS         INT64_C(86400000)
 #define AT(member)     offsetof(struct sidecar_config, member)
@@ -84,7 +88,7 @@ const struct config_row sidecar_config_rows[] = {
          .help = "Timeout for connecting to an admin listener."},
         {"admin.request.timeout", CONFIG_DURATION_MS, AT(request_ms), "5s", .min = 1, .max = 60000,
          .help = "Timeout per request, including redirects."},
-        {"control.socket", CONFIG_STRING, AT(control_socket), "/run/stepdown-sidecar/ctl.sock",
+        {"control.socket", CONFIG_STRING, AT(control_socket), SOCKET_DIR SOCKET_NAME,
          .help = "Unix socket for requests from root and the sidecar's user."},
         {"http.listener", CONFIG_STRING, AT(http_listener), "",
          .help = "host:port for /livez, /readyz, /status, /protection, /metrics and Kafka's status page; "
@@ -113,7 +117,7 @@ const struct config_row sidecar_config_rows[] = {
          .help = "Stand-alone gate: enforce, or warn (allow everything, and report what would be rejected)."},
         {"gate.failure.policy", CONFIG_ENUM, AT(gate_failure_policy), "fail", .choices = failure_choices,
          .reloadable = true,
-         .help = "Stand-alone gate: once Kafka or the API server has been unreachable for "
+         .help = "Once a gate has not reached a controller or the API server for "
                  "no.controller.budget, fail (keep rejecting stops) or ignore (allow them unchecked)."},
         {"gate.token.file", CONFIG_STRING, AT(gate_token_file), "",
          .help = "Stand-alone gate: file with the token that the API server must send, as in "
@@ -195,7 +199,8 @@ const struct config_row sidecar_config_rows[] = {
                  "reports the rest."},
         {"single.replica.policy", CONFIG_ENUM, AT(single_policy), "ignore", .choices = single_choices,
          .reloadable = true,
-         .help = "Single-replica partitions go offline with the broker: ignore (list them and continue), "
+         .help = "Single-replica partitions go offline with the broker: ignore (continue, and report the "
+                 "stop as unprotected), "
                  "wait (until they have another replica, or the deadline) or refuse (fail immediately, "
                  "except under deadline.policy block)."},
         {"drained.hold", CONFIG_DURATION_MS, AT(drained_hold_ms), "1h", .max = 7 * DAY_MS, .reloadable = true,
@@ -391,16 +396,15 @@ static int read_token(struct sidecar_config *c, char **ret_error)
         return r;
 }
 
-int sidecar_config_load(const char *path, const char *const *overrides, struct sidecar_config *c,
-                        char **ret_error)
+static int load(const struct config_sources *from, struct sidecar_config *c, char **ret_error)
 {
-        const struct config_sources from = {path, SIDECAR_ENV_PREFIX, overrides, NULL};
+        const char *path = from->path;
         struct config_outcome outcome = {.given = c->given};
         int r;
 
         if (ret_error)
                 *ret_error = NULL;
-        r = config_read(sidecar_config_rows, sidecar_config_n_rows, &from, c, &outcome, ret_error);
+        r = config_read(sidecar_config_rows, sidecar_config_n_rows, from, c, &outcome, ret_error);
         c->filled = outcome.filled;
         if (!c->filled)
                 return r;
@@ -415,8 +419,66 @@ int sidecar_config_load(const char *path, const char *const *overrides, struct s
         r = first_error(r, take_id(c, ret_error));
         r = first_error(r, take_grace_period(c, ret_error));
         r = first_error(r, check(c, ret_error));
-        c->has_valid_keys = r == 0;
+
         return first_error(r, read_token(c, ret_error));
+}
+
+int sidecar_config_load(const char *path, const char *const *overrides, struct sidecar_config *c,
+                        char **ret_error)
+{
+        return load(&(struct config_sources){.path = path,
+                                             .env_prefix = SIDECAR_ENV_PREFIX,
+                                             .overrides = overrides},
+                    c, ret_error);
+}
+
+static int replace_text(char **member, const char *text)
+{
+        free(*member);
+        *member = strdup(text);
+        return *member ? 0 : -ENOMEM;
+}
+
+/* The default socket would be the sidecar of another node on this host. */
+static int guess_socket(const char *path, struct sidecar_config *c)
+{
+        size_t before = strlen(SIDECAR_CONFIG_DEFAULT) - strlen(".yaml");
+        char socket[PATH_MAX];
+
+        if (!path || fnmatch(SIDECAR_CONFIG_INSTANCES, path, FNM_PATHNAME) != 0 ||
+            strcmp(c->control_socket, SOCKET_DIR SOCKET_NAME) != 0)
+                return 0;
+        (void)snprintf(socket, sizeof(socket), SOCKET_DIR "%.*s" SOCKET_NAME,
+                       (int)(strlen(path) - strlen(SIDECAR_CONFIG_DEFAULT)), path + before);
+        return replace_text(&c->control_socket, socket);
+}
+
+int sidecar_config_salvage(const char *path, bool may_read, const char *const *overrides,
+                           struct sidecar_config *c)
+{
+        const struct config_sources from = {.path = may_read ? path : NULL,
+                                            .env_prefix = SIDECAR_ENV_PREFIX,
+                                            .overrides = overrides,
+                                            .salvages = true};
+        int r = 0;
+
+        (void)!load(&from, c, NULL); /* the caller has reported the problems */
+        if (!c->filled)
+                return -ENOMEM;
+        c->is_salvaged = true;
+        if (path && strcmp(path, SIDECAR_CONFIG_DEFAULT) != 0)
+                text_copy(c->path, sizeof(c->path), path);
+        /* Such a reserve would leave the stop no time to wait. */
+        if (c->limits.reserve_ms >= c->limits.stop_timeout_ms)
+                c->limits.reserve_ms = c->limits.stop_timeout_ms / 2;
+        if (check_endpoints(c, NULL) < 0)
+                r = replace_text(&c->admin_endpoints, SIDECAR_ENDPOINT_DEFAULT);
+        /* Either that list is malformed, or it belongs to a broker.kind that was misspelled. */
+        if (r == 0 && check_bootstrap(c, NULL) < 0)
+                c->broker_kind = BROKER_KAFKA;
+        if (r == 0 && check_bootstrap(c, NULL) < 0)
+                r = replace_text(&c->bootstrap_servers, SIDECAR_BOOTSTRAP_DEFAULT);
+        return r ?: guess_socket(path, c);
 }
 
 void sidecar_config_done(struct sidecar_config *c)

@@ -9,6 +9,7 @@
 #include "stop/run_core.h"
 
 #define SIDECAR_CONFIG_DEFAULT    "/etc/stepdown/sidecar.yaml"
+#define SIDECAR_CONFIG_INSTANCES  "/etc/stepdown/sidecar?*.yaml" /* of further nodes on a host */
 #define SIDECAR_ENDPOINT_DEFAULT  "http://127.0.0.1:9644"
 #define SIDECAR_BOOTSTRAP_DEFAULT "localhost:9092"
 #define SIDECAR_BROKER_UNIT       "stepdown-broker.service"
@@ -51,10 +52,10 @@ struct sidecar_config {
         char *kubernetes_pod, *kubernetes_api, *kubernetes_credentials; /* kubernetes_pod "": no events */
         int64_t settle_ms, stall_ms, poll_ms, refresh_ms;
         int64_t backoff_min_ms, backoff_max_ms, connect_ms, request_ms;
-        bool has_valid_keys; /* if the load has failed, then only for the token's file */
-        char *token;         /* read from admin_token_file by sidecar_config_load(), or NULL */
-        char path[256];      /* of the file; empty if there is none, or it is the default one */
-        bool filled;         /* every member has a value, even if sidecar_config_load() reported problems */
+        bool is_salvaged; /* see sidecar_config_salvage() */
+        char *token;      /* read from admin_token_file by sidecar_config_load(), or NULL */
+        char path[256];   /* of the file; empty if there is none, or it is the default one */
+        bool filled;      /* every member has a value, even if sidecar_config_load() reported problems */
         bool given[SIDECAR_KEYS_MAX]; /* by row: set in the file, the environment or an override */
 };
 
@@ -77,6 +78,10 @@ extern const size_t sidecar_config_n_rows;
  * must be zeroed before and be given to sidecar_config_done() afterwards either way. */
 int sidecar_config_load(const char *path, const char *const *overrides, struct sidecar_config *c,
                         char **ret_error) must_check;
+/* The same for a stop hook that must wait although that has failed. It keeps each setting that is valid, and
+ * takes the default for every other. @may_read: false if the file is not to be trusted. -ENOMEM. */
+int sidecar_config_salvage(const char *path, bool may_read, const char *const *overrides,
+                           struct sidecar_config *c) must_check;
 void sidecar_config_done(struct sidecar_config *c);
 static inline void sidecar_config_donep(struct sidecar_config *c)
 {

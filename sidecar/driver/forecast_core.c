@@ -156,7 +156,8 @@ void forecast_text(const struct forecast *f, char out[FORECAST_TEXT_SIZE])
 
 struct queue_report forecast_temper_queue(const struct forecast *f, struct queue_report q)
 {
-        if (f->phase == FORECAST_CATCHING_UP || f->phase == FORECAST_SETTLING)
+        /* Past restarts say nothing of a broker that is down or silent, or that has its own forecast. */
+        if (f->phase >= FORECAST_DOWN && f->phase <= FORECAST_SETTLING)
                 q.wait_ms = q.total_ms = QUEUE_UNKNOWN;
         return q;
 }

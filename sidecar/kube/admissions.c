@@ -105,7 +105,7 @@ static bool note(struct admissions *s, struct evidence *silence, bool responded)
 
         evidence_note(silence, !responded, now_ms);
         return evidence_has_lasted(silence, s->config->limits.budgets.no_controller_ms, now_ms) &&
-               (s->config->gate_failure_policy == GATE_FAILURE_IGNORE || !sidecar_is_gate(s->config));
+               s->config->gate_failure_policy == GATE_FAILURE_IGNORE;
 }
 
 /* --- Kubernetes --- */

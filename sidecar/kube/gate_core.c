@@ -140,7 +140,7 @@ static void nobody_answers(const struct gate_heard *h, struct gate_verdict *v)
                 (void)snprintf(
                         v->message, sizeof(v->message),
                         "no controller is responding: cannot determine which partitions broker %" PRId32
-                        " leads",
+                        " leads; to stop it anyway, delete its pod",
                         h->broker);
 }
 

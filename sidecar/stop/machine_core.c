@@ -2,95 +2,11 @@
 #include "stop/machine_core.h"
 
 #include <assert.h>
-#include <errno.h>
-#include <string.h>
 
 #include "stop/wait_core.h"
 
 #define QUEUE_FRONT      8    /* waiters that poll at the full rate */
 #define FAR_BACK_POLL_MS 2000 /* added for the others, which must still notice a cluster shutdown */
-
-#define BIT(s) (UINT32_C(1) << (s))
-#define ENDINGS                                                                                              \
-        (BIT(DRAIN_INCOMPLETE) | BIT(DRAIN_NO_CONTROLLER) | BIT(DRAIN_STALE) | BIT(DRAIN_UNKNOWN_BROKER) |   \
-         BIT(DRAIN_BROKER_GONE) | BIT(DRAIN_ABORTED) | BIT(DRAIN_CLUSTER_STOP) | BIT(DRAIN_CLEARED))
-#define FAILURES (BIT(DRAIN_INCOMPLETE) | BIT(DRAIN_NO_CONTROLLER) | BIT(DRAIN_SKIPPED))
-#define WAITS    (BIT(DRAIN_WAITING) | BIT(DRAIN_WAITING_SAFE))
-#define ANEW     (BIT(DRAIN_REQUESTING) | BIT(DRAIN_UNDOING))
-#define KEPT     (ANEW | BIT(DRAIN_LOST)) /* the controller keeps the broker drained after the end */
-
-enum kind { IDLE, ACTIVE, ENDED };
-
-static const struct {
-        const char *name;
-        enum kind kind;
-        int exit_status; /* of whoever waited; documented in `stepdown drain --help` */
-        uint32_t next;   /* allowed next states */
-} states[N_DRAIN_PHASES] = {
-        [DRAIN_IDLE] = {"idle", IDLE, 75, ANEW},
-        [DRAIN_REQUESTING] = {"requesting", ACTIVE, 75,
-                              ENDINGS | WAITS | BIT(DRAIN_DRAINING) | BIT(DRAIN_UNDOING)},
-        [DRAIN_WAITING] = {"waiting_for_slot", ACTIVE, 75,
-                           ENDINGS | WAITS | BIT(DRAIN_REQUESTING) | BIT(DRAIN_DRAINING) |
-                                   BIT(DRAIN_UNDOING)},
-        [DRAIN_WAITING_SAFE] = {"waiting_for_in_sync", ACTIVE, 75,
-                                ENDINGS | WAITS | BIT(DRAIN_REQUESTING) | BIT(DRAIN_DRAINING) |
-                                        BIT(DRAIN_UNDOING)},
-        [DRAIN_DRAINING] = {"draining", ACTIVE, 75,
-                            ENDINGS | BIT(DRAIN_REQUESTING) | BIT(DRAIN_CONFIRMING) | BIT(DRAIN_UNDOING)},
-        [DRAIN_CONFIRMING] = {"confirming", ACTIVE, 75,
-                              ENDINGS | BIT(DRAIN_REQUESTING) | BIT(DRAIN_DRAINING) | BIT(DRAIN_DRAINED) |
-                                      BIT(DRAIN_UNDOING)},
-        [DRAIN_UNDOING] = {"undoing", ACTIVE, 75,
-                           BIT(DRAIN_ABORTED) | BIT(DRAIN_BROKER_GONE) | BIT(DRAIN_UNKNOWN_BROKER) |
-                                   FAILURES},
-        [DRAIN_DRAINED] = {"drained", ENDED, 0, KEPT},
-        [DRAIN_INCOMPLETE] = {"incomplete", ENDED, 75, KEPT},
-        [DRAIN_NO_CONTROLLER] = {"no-controller", ENDED, 69, ANEW},
-        [DRAIN_STALE] = {"stale", ENDED, 0, ANEW},
-        [DRAIN_UNKNOWN_BROKER] = {"unknown-broker", ENDED, 0, ANEW},
-        [DRAIN_BROKER_GONE] = {"broker-gone", ENDED, 76, ANEW},
-        [DRAIN_ABORTED] = {"aborted", ENDED, 75, ANEW},
-        [DRAIN_SKIPPED] = {"skipped", ENDED, 75, ANEW},
-        [DRAIN_CLUSTER_STOP] = {"cluster-stop", ENDED, 0, ANEW},
-        [DRAIN_LOST] = {"lost", ENDED, 75, ANEW},
-        [DRAIN_CLEARED] = {"cleared", ENDED, 0, ANEW},
-};
-
-bool drain_phase_is_active(enum drain_phase s)
-{
-        return states[s].kind == ACTIVE;
-}
-
-bool drain_phase_is_ended(enum drain_phase s)
-{
-        return states[s].kind == ENDED;
-}
-
-bool drain_phase_is_waiting(enum drain_phase s)
-{
-        return BIT(s) & WAITS;
-}
-
-const char *drain_phase_name(enum drain_phase s)
-{
-        return states[s].name;
-}
-
-int drain_phase_parse(const char *name, enum drain_phase *ret)
-{
-        for (int s = 0; s < N_DRAIN_PHASES; s++)
-                if (strcmp(states[s].name, name) == 0) {
-                        *ret = (enum drain_phase)s;
-                        return 0;
-                }
-        return -EINVAL;
-}
-
-int drain_phase_exit_status(enum drain_phase s)
-{
-        return states[s].exit_status;
-}
 
 void drain_check(const struct drain *d)
 {
@@ -100,7 +16,7 @@ void drain_check(const struct drain *d)
         /* Nothing is in flight, and nothing is due, unless the drain is active. */
         if (!drain_phase_is_active(d->state))
                 assert(d->call == DRAIN_CALL_NONE && !d->broker_asked && d->next_ms == DRAIN_NEVER);
-        /* L1: positive evidence only. */
+        /* Positive evidence only. */
         if (d->state == DRAIN_CONFIRMING || d->state == DRAIN_DRAINED)
                 assert(d->remaining == 0 && d->leaders == 0);
         if (d->state == DRAIN_DRAINED)
@@ -115,7 +31,7 @@ void drain_check(const struct drain *d)
 /* The one place that changes the state. */
 static void set_state(struct drain *d, enum drain_phase to)
 {
-        assert(states[d->state].next & BIT(to));
+        assert(drain_phase_may_follow(d->state, to));
         d->state = to;
 }
 
@@ -135,7 +51,7 @@ static void end(struct drain *d, enum drain_phase verdict, enum drain_why why, i
 {
         /* An undo would end another host's drain, or call a cluster shutdown off. */
         bool undo_harms = why == DRAIN_WHY_WRONG_HOST || d->ruling.cause == CAUSE_CLUSTER_SHUTDOWN;
-        bool must_withdraw = stop_may_withdraw(&d->request) && (BIT(verdict) & FAILURES) && !undo_harms;
+        bool must_withdraw = stop_may_withdraw(&d->request) && drain_phase_is_failure(verdict) && !undo_harms;
 
         if (d->declined != DRAIN_IDLE) {
                 /* If the undo has failed, the lease and the place expire, because nobody renews them. */
@@ -191,7 +107,11 @@ static void start_round(struct drain *d, struct drain_effects *fx)
                         ask_broker(d, fx); /* the shell may not even know its id yet */
                 return;
         }
-        /* R27: incomplete means wait and ask again. PUT is idempotent (D1), so asking again is free. */
+        if (d->is_misplaced) {
+                ask_broker(d, fx);
+                return;
+        }
+        /* `incomplete` means wait and ask again. PUT is idempotent, so asking again is free. */
         if (d->state == DRAIN_REQUESTING || waits(d))
                 call = first_call(d);
         else if (d->ask_anew || d->controller_state == CONTROLLER_INCOMPLETE)
@@ -221,11 +141,13 @@ static void set_trouble(struct drain *d, enum drain_why why)
                 d->why = why;
 }
 
-/* L5; R27. When ZooKeeper is known to be what is missing, the cluster does have a controller or would have
+/* When ZooKeeper is known to be what is missing, the cluster does have a controller or would have
  * one: the honest verdict is that the drain is incomplete. */
 static void give_up_without_controller(struct drain *d, int64_t now_ms, struct drain_effects *fx)
 {
-        if (d->zookeeper_down)
+        if (d->is_misplaced)
+                end(d, DRAIN_INCOMPLETE, DRAIN_WHY_WRONG_HOST, now_ms, fx);
+        else if (d->zookeeper_down)
                 end(d, DRAIN_INCOMPLETE, DRAIN_WHY_ZOOKEEPER, now_ms, fx);
         else if (d->why == DRAIN_WHY_DISAGREE)
                 end(d, DRAIN_INCOMPLETE, DRAIN_WHY_DISAGREE, now_ms, fx);
@@ -266,7 +188,7 @@ static void check_budgets(struct drain *d, int64_t now_ms, struct drain_effects 
                 end(d, DRAIN_INCOMPLETE, DRAIN_WHY_BROKER_SILENT, now_ms, fx);
 }
 
-/* Decorrelated jitter (L3): uniform between the minimum and three times the last sleep, below a ceiling. */
+/* Decorrelated jitter: uniform between the minimum and three times the last sleep, below a ceiling. */
 static int64_t next_backoff(const struct drain *d, uint32_t random)
 {
         int64_t base = d->params.backoff_min_ms;
@@ -278,7 +200,7 @@ static int64_t next_backoff(const struct drain *d, uint32_t random)
         return base + (int64_t)((uint64_t)random * (uint64_t)(span + 1) >> 32);
 }
 
-/* L3: the next endpoint at once; a sleep (finish_round()) only when all have been tried. */
+/* The next endpoint at once; a sleep (finish_round()) only when all have been tried. */
 static void retry_elsewhere(struct drain *d, enum drain_call call, uint32_t random, struct drain_effects *fx)
 {
         d->failures++;
@@ -293,12 +215,12 @@ static void retry_elsewhere(struct drain *d, enum drain_call call, uint32_t rand
         d->backoff_ms = next_backoff(d, random);
 }
 
-/* A controller without ZooKeeper counts from memory: not evidence (L1). One that is still at work on the ISRs
- * is given some time, so that producers do not wait for a follower that is about to exit (R8). */
+/* A controller without ZooKeeper counts from memory: not evidence. One that is still at work on the ISRs
+ * is given some time, so that producers do not wait for a follower that is about to exit. */
 static bool both_views_are_zero(const struct drain *d, int64_t now_ms)
 {
         bool settled = d->zero_ms == DRAIN_NEVER || now_ms - d->zero_ms >= d->params.settle_ms;
-        bool safe = d->needed == 0 || drain_must_force(d, now_ms); /* D4, as it is by now */
+        bool safe = d->needed == 0 || drain_must_force(d, now_ms);
 
         return d->round_remaining == 0 && d->round_leaders == 0 && !d->zookeeper_down && settled && safe;
 }
@@ -344,7 +266,7 @@ static void judge_round(struct drain *d, int64_t now_ms, struct drain_effects *f
                 d->confirm_moved = d->moved;
                 set_state(d, DRAIN_CONFIRMING);
         } else if (d->moved != d->confirm_moved) {
-                d->confirm_moved = d->moved; /* L1: one poll after the *last* move */
+                d->confirm_moved = d->moved; /* one poll after the *last* move */
         } else {
                 succeed(d, DRAIN_DRAINED, now_ms, fx);
         }
@@ -369,7 +291,7 @@ static void finish_round(struct drain *d, const struct drain_event *ev, int64_t 
                          struct drain_effects *fx)
 {
         if (d->state == DRAIN_REQUESTING && d->failures == 0) {
-                /* The broker was asked who it is first, so that the request names its incarnation (D2). */
+                /* The broker was asked who it is first, so that the request names its incarnation. */
                 start_call(d, first_call(d), fx);
                 return;
         }
@@ -408,7 +330,7 @@ static void note_counts(struct drain *d, const struct drain_event *ev, int64_t n
                 d->epoch = ev->controller.epoch;
 }
 
-/* A controller answered. It counts as contact only with a quorum behind it (L5). */
+/* A controller answered. It counts as contact only with a quorum behind it. */
 static void note_contact(struct drain *d, const struct drain_event *ev, int64_t now_ms)
 {
         if (ev->endpoint >= 0 && ev->endpoint < d->n_endpoints)
@@ -423,7 +345,7 @@ static void note_contact(struct drain *d, const struct drain_event *ev, int64_t 
                 d->contact_ms = now_ms;
 }
 
-/* A new controller does not know the drain of the one before it (R28): ask again, with the same drain id. */
+/* A new controller does not know the drain of the one before it: ask again, with the same drain id. */
 static void request_again(struct drain *d, enum drain_call answered, uint32_t random,
                           struct drain_effects *fx)
 {
@@ -478,7 +400,7 @@ static bool leaders_are_stranded(const struct drain *d, const struct drain_event
         return is_stuck && (ev->with_neighbours || is_forced) && is_accepted;
 }
 
-/* D3: nothing failed; it is somebody else's turn. A fixed deadline goes on meanwhile (L2). */
+/* Nothing failed; it is somebody else's turn. A fixed deadline goes on meanwhile. */
 static void on_wait(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
 {
         enum drain_phase to = stop_cause_is_slot(d->ruling.cause) ? DRAIN_WAITING : DRAIN_WAITING_SAFE;
@@ -570,8 +492,8 @@ static void on_unknown_broker(struct drain *d, enum drain_call call, uint32_t ra
                 retry_elsewhere(d, call, random, fx);
                 return;
         }
-        /* L3: done. But a broker that says it leads partitions is not done, whatever this controller knows;
-         * what it said before it fell silent does not count. */
+        /* There is nothing to drain. But a broker that says it leads partitions is not done, whatever this
+         * controller knows; what it said before it fell silent does not count. */
         if (d->leaders <= 0 || d->broker_silent) {
                 on_epoch_over(d, DRAIN_UNKNOWN_BROKER, now_ms, fx);
                 return;
@@ -669,7 +591,7 @@ static void on_broker_epoch(struct drain *d, const struct drain_event *ev, int64
         if (ev->broker.epoch <= d->epoch || d->state == DRAIN_UNDOING)
                 return;
         if (d->process_ms == 0 || ev->broker.process_ms != d->process_ms) {
-                /* D2: the drain was its predecessor's, which has died during it if the drain has seen it. */
+                /* The drain was its predecessor's, which has died during it if the drain has seen it. */
                 end(d, d->process_ms == 0 ? DRAIN_STALE : DRAIN_BROKER_GONE, DRAIN_WHY_NONE, now_ms, fx);
                 return;
         }
@@ -700,13 +622,13 @@ static void consider_exit(struct drain *d, int64_t now_ms, struct drain_effects 
 static void on_broker_answer(struct drain *d, const struct drain_event *ev, int64_t now_ms,
                              struct drain_effects *fx)
 {
-        d->broker_asked = d->broker_silent = false;
+        d->broker_asked = d->broker_silent = d->is_misplaced = false;
         d->silent_ms = DRAIN_NEVER;
         if (d->state == DRAIN_CONFIRMING && ev->broker.leaders != 0)
                 set_state(d, DRAIN_DRAINING);
         d->leaders = d->round_leaders = ev->broker.leaders;
         d->own_single = ev->broker.single;
-        /* Who has no controller to ask takes the broker's word on what is missing (L5). */
+        /* Who has no controller to ask takes the broker's word on what is missing. */
         if (d->failures > 0)
                 d->zookeeper_down = ev->broker.zookeeper_down;
         on_broker_epoch(d, ev, now_ms, fx);
@@ -724,11 +646,28 @@ static void on_broker_failure(struct drain *d, const struct drain_event *ev, int
         consider_exit(d, now_ms, fx);
 }
 
+/* The stop cannot be checked until the configuration is corrected. A request would drain the other broker. */
+static void on_wrong_host(struct drain *d, const struct drain_event *ev, int64_t now_ms,
+                          struct drain_effects *fx)
+{
+        if (d->state != DRAIN_REQUESTING || !wait_outlasts_misplacement(d)) {
+                end(d, d->state == DRAIN_UNDOING ? DRAIN_ABORTED : DRAIN_INCOMPLETE, DRAIN_WHY_WRONG_HOST,
+                    now_ms, fx);
+                return;
+        }
+        drop_calls(d, fx);
+        d->is_misplaced = true;
+        d->why = DRAIN_WHY_WRONG_HOST;
+        d->failures++;
+        d->backoff_ms = next_backoff(d, ev->random);
+}
+
 static void note_ruling(struct drain *d, const struct drain_event *ev, int64_t now_ms)
 {
         if (d->declined != DRAIN_IDLE)
                 return;
         d->ruling = ev->ruling;
+        d->lost_ensemble = ev->lost_ensemble;
         if (ev->queue.known) {
                 d->all_stopping = ev->queue.all_stopping;
                 d->far_back = ev->queue.position > QUEUE_FRONT;
@@ -785,8 +724,7 @@ static void dispatch(struct drain *d, const struct drain_event *ev, int64_t now_
                 on_broker_failure(d, ev, now_ms, fx);
                 break;
         case DRAIN_EV_WRONG_HOST:
-                end(d, d->state == DRAIN_UNDOING ? DRAIN_ABORTED : DRAIN_INCOMPLETE, DRAIN_WHY_WRONG_HOST,
-                    now_ms, fx);
+                on_wrong_host(d, ev, now_ms, fx);
                 break;
         case DRAIN_EV_BROKER_GONE:
                 /* An operator's undo may be waiting for the controller that this restart brings back. */
@@ -826,7 +764,7 @@ void drain_handle(struct drain *d, const struct drain_event *ev, int64_t now_ms,
                 start_undo(d, DRAIN_WHY_UNDONE, now_ms, ret);
         else if (ev->type == DRAIN_EV_UNDO && d->declined != DRAIN_IDLE)
                 adopt_withdrawal(d, now_ms);
-        else if (ev->type == DRAIN_EV_LOST && (states[d->state].next & BIT(DRAIN_LOST)))
+        else if (ev->type == DRAIN_EV_LOST && drain_phase_may_follow(d->state, DRAIN_LOST))
                 end(d, DRAIN_LOST, DRAIN_WHY_SLOT_LOST, now_ms, ret);
         else if (active)
                 dispatch(d, ev, now_ms, ret);

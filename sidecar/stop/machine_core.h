@@ -5,10 +5,10 @@
  *
  * What holds at all times (drain_check() asserts it):
  *   - `drained` is entered only on positive evidence: the controller and the broker itself both said 0 in one
- *     round of polls, and said so again in the next one with no move in between (L1: unknown is never zero);
- *   - one budget bounds the whole of it (L2), one shorter budget bounds being without a controller (L5);
+ *     round of polls, and said so again in the next one with no move in between (unknown is never zero);
+ *   - one budget bounds the whole of it, one shorter budget bounds being without a controller;
  *     struct stop_terms says when they are extended;
- *   - every known endpoint is tried before a sleep (L3).
+ *   - every known endpoint is tried before a sleep.
  *
  *          START                 PUT accepted             both views are 0
  *   idle --------> requesting ----------------> draining <-----------------> confirming --> drained
@@ -19,14 +19,14 @@
  *                  rejection      -> incomplete; a hook retries until its deadline
  *                  its epoch is over -> stale     it is not registered -> unknown_broker
  *                  broker exited  -> broker_gone
- *                  it is of another host -> incomplete, at once
+ *                  it is of another host -> incomplete; a hook waits for the right configuration
  *                  UNDO           -> undoing --> aborted   (also from idle and from the ended states),
  *                                    or unknown_broker
- *                  cluster stop   -> cluster_stop          (D8: nothing is moved, nobody waits)
+ *                  cluster stop   -> cluster_stop          (nothing is moved, nobody waits)
  *                  the driver clears the stop -> cleared   (the broker moves its leaders on SIGTERM)
  *                  a failure of a caller that may withdraw -> undoing --> that failure
- *   requesting -- another broker holds the slot (D3) ---> waiting_for_slot -----.
- *       '-------- stopping it is not safe yet (D4) -----> waiting_for_in_sync --+- granted --> draining
+ *   requesting -- another broker holds the slot --------> waiting_for_slot -----.
+ *       '-------- stopping it is not safe yet ----------> waiting_for_in_sync --+- granted --> draining
  *   drained, incomplete: the broker stays masked while its lease of the slot is renewed; once the controller
  *                  keeps it no longer, it may lead again -> lost
  */
@@ -44,7 +44,7 @@ enum drain_phase {
         DRAIN_IDLE,
         DRAIN_REQUESTING,
         DRAIN_WAITING,
-        DRAIN_WAITING_SAFE, /* D4: stopping the broker is not safe yet */
+        DRAIN_WAITING_SAFE, /* stopping the broker is not safe yet */
         DRAIN_DRAINING,
         DRAIN_CONFIRMING,
         DRAIN_UNDOING,
@@ -106,7 +106,7 @@ enum controller_drain_state {
         CONTROLLER_STALE,
         CONTROLLER_CANCELLED,
         CONTROLLER_WAITING,      /* it has asked, another broker holds the slot */
-        CONTROLLER_CLUSTER_STOP, /* all brokers stop: nothing is moved, nobody waits (D8) */
+        CONTROLLER_CLUSTER_STOP, /* all brokers stop: nothing is moved, nobody waits */
         CONTROLLER_CLEARED,      /* it holds the slot and can stop safely; SIGTERM moves its leaders */
         N_CONTROLLER_DRAIN_STATES
 };
@@ -173,6 +173,7 @@ struct drain_event {
         int endpoint; /* controller events: index of the endpoint that answered; -1: the one that was asked */
         enum drain_refusal refusal;
         bool zookeeper_down;
+        bool lost_ensemble; /* ZooKeeper has no majority until this host, whose server has stopped, is back */
         bool with_neighbours; /* the ruling covers other nodes, whose host goes down with the broker */
         bool in_shutdown; /* DRAIN_EV_START: this sidecar has declared one, and the cluster has not ended it
                            */
@@ -189,7 +190,7 @@ struct drain_event {
                             */
                 int64_t epoch; /* DRAIN_UNKNOWN if absent */
                 int32_t remaining, moved, rf1_led, blocked;
-                int32_t needed; /* below min.insync.replicas without the broker, and worth waiting for (D4) */
+                int32_t needed; /* below min.insync.replicas without the broker, and worth waiting for */
         } controller;
         struct { /* the broker's own view */
                 int64_t epoch;
@@ -249,8 +250,10 @@ struct drain {
         int64_t platform_ms;     /* the platform's limit, absolute; or DRAIN_NEVER */
         struct node_probe probe; /* of the last request that failed */
         struct exit_watch watch;
-        enum wait_exit exit;       /* its own, by which it has ended */
-        bool is_disowned;          /* the controller does not know the broker, although that responds */
+        enum wait_exit exit; /* its own, by which it has ended */
+        bool is_misplaced;   /* the configuration names another host's broker, so nothing is requested */
+        bool lost_ensemble;  /* as last reported; see struct drain_event */
+        bool is_disowned;    /* the controller does not know the broker, although that responds */
         enum drain_phase declined; /* the verdict that follows the undo; DRAIN_IDLE: it is an ordinary undo */
         bool far_back;             /* in a long queue */
         bool all_stopping;         /* as last reported: no broker means to keep running */
@@ -273,6 +276,9 @@ void drain_check(const struct drain *d);
 bool drain_phase_is_active(enum drain_phase s); /* neither idle nor ended */
 bool drain_phase_is_ended(enum drain_phase s);
 bool drain_phase_is_waiting(enum drain_phase s); /* for the slot, or until stopping is safe */
+bool drain_phase_is_failure(
+        enum drain_phase s); /* a verdict after which a caller that may withdraw does so */
+bool drain_phase_may_follow(enum drain_phase from, enum drain_phase to);
 const char *drain_phase_name(enum drain_phase s);
 int drain_phase_parse(const char *name, enum drain_phase *ret) must_check; /* -EINVAL */
 /* Exit status of a command that waited for the drain; 75 for states that have not ended. */
@@ -283,7 +289,7 @@ const char *drain_why_text(enum drain_why w); /* for people */
 enum wait_exit drain_exit(const struct drain *d);
 
 bool drain_is_stalled(const struct drain *d, int64_t now_ms);
-/* May the stop timer be extended (L6)? Only while active, the deadline ahead, and a controller with a quorum
+/* May the stop timer be extended? Only while active, the deadline ahead, and a controller with a quorum
  * has answered within its budget. */
 bool drain_may_extend(const struct drain *d, int64_t now_ms);
 /* Partitions a second since the drain began, in thousandths; 0 when unknown. */

@@ -80,7 +80,8 @@ bool drain_blocks(const struct drain *d)
 /* Whether a stop that cannot be checked waits for as long as its terms allow. */
 static bool waits_unchecked(const struct drain *d)
 {
-        return drain_blocks(d) || (d->params.waits_unchecked && is_worth_holding(d));
+        /* Without ZooKeeper there will be no controller before this host has rebooted. */
+        return drain_blocks(d) || (d->params.waits_unchecked && is_worth_holding(d) && !d->lost_ensemble);
 }
 
 bool drain_is_blocked(const struct drain *d)
@@ -252,6 +253,12 @@ bool wait_outlasts_refusal(const struct drain *d)
         bool is_unchecked = d->ruling.decision == RULING_NONE || d->ruling.cause == CAUSE_QUORUM_UNKNOWN;
 
         return is_unchecked ? waits_unchecked(d) : drain_blocks(d);
+}
+
+bool wait_outlasts_misplacement(const struct drain *d)
+{
+        /* A command that can leave the broker running had better report the mistake. */
+        return waits_unchecked(d) && !stop_may_withdraw(&d->request);
 }
 
 enum drain_why wait_why(enum stop_cause cause)

@@ -62,6 +62,8 @@ bool wait_refuses(const struct drain *d, struct ruling ruling);
 bool wait_outlasts_rejection(const struct drain *d);
 /* Whether it retries after any other refusal. */
 bool wait_outlasts_refusal(const struct drain *d);
+/* Whether it waits if its configuration is another host's. */
+bool wait_outlasts_misplacement(const struct drain *d);
 /* The member `why` of a drain that waits for @cause. */
 enum drain_why wait_why(enum stop_cause cause);
 

@@ -1,6 +1,5 @@
-"""A duration without a unit stays valid, and gets a warning unless the key's name has the unit."""
+"""A duration needs a unit, unless the key's name has one. A choice may be in any letter case."""
 
-import json
 import re
 import subprocess
 import tempfile
@@ -19,28 +18,28 @@ def run(program, *args, text="", env=None):
         return subprocess.run(command, env=env or {}, capture_output=True, text=True, timeout=60, check=False)
 
 
-def warnings(result):
-    events = [json.loads(line) for line in result.stderr.splitlines() if "duration-without-unit" in line]
-    return {e["key"]: e["origin"] for e in events}
+def rejected(result):
+    found = re.findall(r"(?m)^[\w -]+: (.*): '(\S+)' is '\d+', which has no unit; write \d+s", result.stderr)
+    return {key: origin for origin, key in found}
 
 
 class DurationUnits(unittest.TestCase):
-    def test_the_warning_names_the_key_and_its_origin(self):
+    def test_the_error_names_the_key_and_its_origin(self):
         text = "drain.deadline: 20\nexit.delay: 0\nsettle.timeout: 20ms\n"
         r = run(*SIDECAR, "--set", "poll.interval=5", text=text, env={"STEPDOWN_SIDECAR_DRAIN_RESERVE": "9"})
-        self.assertEqual(r.returncode, 0, r.stderr)
-        found = warnings(r)
+        self.assertEqual(r.returncode, 78, r.stderr)
+        found = rejected(r)
         self.assertRegex(found.pop("drain.deadline"), r"\.yaml:1$")
         self.assertEqual(
             found, {"poll.interval": "--set", "drain.reserve": "environment variable STEPDOWN_SIDECAR_DRAIN_RESERVE"}
         )
 
-    def test_every_duration_of_the_sidecar_warns(self):
+    def test_every_duration_of_the_sidecar_needs_one(self):
         keys = re.findall(r"(?m)^(\S+) \(duration", run(*SIDECAR, "--help").stdout)
         self.assertIn("retry.backoff.min", keys)
-        self.assertEqual(set(warnings(run(*SIDECAR, text="".join(f"{k}: 2000\n" for k in keys)))), set(keys))
+        self.assertEqual(set(rejected(run(*SIDECAR, text="".join(f"{k}: 2000\n" for k in keys)))), set(keys))
 
-    def test_the_command_line_warns(self):
+    def test_the_command_line_rejects_it_too(self):
         unused = f"http://127.0.0.1:{c.free_port()}"
         r = run(
             "sidecar/cli/stepdown",
@@ -52,7 +51,20 @@ class DurationUnits(unittest.TestCase):
             "100ms",
             text="drain.deadline: 20\n",
         )
-        self.assertEqual(list(warnings(r)), ["drain.deadline"])
+        self.assertEqual(list(rejected(r)), ["drain.deadline"])
+
+    def test_letter_case_in_a_choice_does_not_matter(self):
+        r = run(*SIDECAR, text="deadline.policy: Block\nunsafe.policy: WAIT\n")
+        self.assertEqual(r.returncode, 0, r.stderr)
+
+    def test_an_admin_address_that_other_hosts_cannot_reach_is_rejected(self):
+        text = "broker.id: 1\nzookeeper.connect: zk:2181\nlisteners: PLAINTEXT://192.0.2.1:9092\n"
+        r = run("broker/stepdown-broker", "--check-config", text=text)
+        self.assertEqual(r.returncode, 64)
+        self.assertIn("brokers on other hosts cannot reach", r.stderr)
+        for fix in ("admin.listener: :9644\n", "admin.advertised: 127.0.0.1:9644\n"):
+            r = run("broker/stepdown-broker", "--check-config", text=text + fix)
+            self.assertEqual(r.returncode, 0, r.stderr)
 
     def test_a_unit_in_the_key_is_enough(self):
         r = run(
@@ -60,7 +72,7 @@ class DurationUnits(unittest.TestCase):
             "--check-config",
             text="broker.id: 1\nzookeeper.connect: zk:2181\nlog.roll.ms: 20\n",
         )
-        self.assertEqual((r.returncode, warnings(r)), (0, {}), r.stderr)
+        self.assertEqual((r.returncode, rejected(r)), (0, {}), r.stderr)
 
     def test_a_key_that_takes_no_unit_says_so(self):
         r = run("broker/stepdown-broker", "--check-config",

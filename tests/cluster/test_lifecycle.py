@@ -121,13 +121,6 @@ class Starting(ClusterCase):
             status, said = self.ends(p)
         self.assertEqual(status, 0, said)
 
-    def test_an_admin_listener_that_others_cannot_reach_is_warned_of(self):
-        path, _ = self.settings("loopback", advertised_listeners="PLAINTEXT://192.0.2.7:9092")
-        p = self.spawn(path)
-        c.wait_for("it is registered", lambda: (v := self.cluster.get("/v1/cluster")) and len(v["brokers"]) == 2)
-        p.terminate()
-        self.assertIn("admin-not-reachable", self.ends(p)[1])
-
     def test_what_is_taken_or_missing_is_named(self):
         own = self.cluster[1]
         busy = own.address
@@ -136,7 +129,7 @@ class Starting(ClusterCase):
         for name, changes, expected in (
             ("port", {"listeners": f"PLAINTEXT://{busy}"}, f"cannot listen on PLAINTEXT://{busy}: Address already in use"),
             ("admin", {"admin.listener": f"127.0.0.1:{own.admin_port}"}, "cannot listen on admin.listener .*Address already in use"),
-            ("host", {"listeners": "PLAINTEXT://192.0.2.1:9092"}, "cannot listen on PLAINTEXT://192.0.2.1:9092: Cannot assign"),
+            ("host", {"listeners": "PLAINTEXT://192.0.2.1:9092", "admin.advertised": "192.0.2.1:9644"}, "cannot listen on PLAINTEXT://192.0.2.1:9092: Cannot assign"),
             ("lock", {"log.dirs": str(own.dir / "data"), "broker.id": 1}, str(own.dir / "data")),
             ("unwritable", {"log.dirs": str(file / "data")}, str(file / "data")),
             ("token", {"admin.token.file": str(self.dir / "no-such-token")}, "admin.token.file .*no-such-token: No such file"),

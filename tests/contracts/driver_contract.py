@@ -178,8 +178,7 @@ class DriverContract(DriverCase):
             page             |   K   | Unknown
             gate_dry_run     |   K   | allowed=true warning=no-controller
             gate_warn        |   K   | allowed=true warning=no-controller
-            sidecar_gate     | S K   | allowed=true warning=no-controller
-            sidecar_gate     |     R | allowed=false code=429 cause=no-controller
+            sidecar_gate     | S K R | allowed=false code=429 cause=no-controller
             gate             |   K   | allowed=false code=429 cause=no-controller
             roll             | S K   | exit=69 error=unavailable
             roll             |     R | exit=1 error=failed
@@ -310,14 +309,14 @@ class TopicContract(DriverContract):
             reports          | S K   | cluster=0 broker=0 drains=0 status=0
             roll_dry_run     | S K   | exit=0 result=ok
             doctor           | S K   | exit=0 protected=true
-            page             | S K   | With an outage
-            gate_dry_run     |   K   | allowed=true
-            gate_warn        |   K   | allowed=true
-            sidecar_gate     | S K   | allowed=true
-            gate             |   K   | allowed=true
+            page             | S K   | Unprotected
+            gate_dry_run     |   K   | allowed=true warning=single-replica
+            gate_warn        |   K   | allowed=true warning=single-replica
+            sidecar_gate     | S K   | allowed=true warning=single-replica
+            gate             |   K   | allowed=true warning=single-replica
             roll             | S K   | runs=restart
-            hook             | S     | exit=0 verdict=drained unprotected=false
-            hook             |   K   | exit=0 verdict=cleared unprotected=false
+            hook             | S     | exit=0 verdict=drained unprotected=true
+            hook             |   K   | exit=0 verdict=cleared unprotected=true
         """)
 
     def test_when_rf_is_1_and_the_policy_waits(self):
@@ -328,7 +327,7 @@ class TopicContract(DriverContract):
             reports          | S K   | cluster=0 broker=0 drains=0 status=0
             roll_dry_run     | S K   | exit=75 result=not_yet error=incomplete
             doctor           | S K   | exit=0 protected=true
-            page             | S K   | With an outage
+            page             | S K   | Unprotected
             gate_dry_run     |   K   | allowed=true warning=single-replica
             gate_warn        |   K   | allowed=true warning=single-replica
             sidecar_gate     | S K   | allowed=false code=429 cause=single-replica

@@ -227,7 +227,7 @@ class Stops(StockKafkaCase):
     def test_a_configuration_from_another_host_is_rejected(self):
         node = self.cluster[1]
         node.kill_sidecar()
-        node.configure_sidecar({"broker.id": 2})
+        node.configure_sidecar({"broker.id": 2, "deadline.policy": "proceed"})
         self.assertEqual(result_of(node.begin_stop())["why"], "wrong_host")
         self.assertEqual(self.cluster.overview()["slot_holders"], [])
 

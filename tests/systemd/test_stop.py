@@ -95,11 +95,11 @@ class Stops(HostsCase):
             self.assertRegex(self.journal(1, unit), r"/etc/stepdown/\S+:\d+: unknown key 'no.such.key'")
             self.systemctl(1, "reset-failed", unit)
 
-    def test_a_stop_whose_drain_cannot_be_configured_hands_over_and_says_so(self):
+    def test_a_typo_does_not_cost_a_stop_its_drain(self):
         self.rewrite(2, "sidecar.yaml", lambda before: before + "drain.deadline: soon\n")
         self.systemctl(2, "stop", BROKER)
         last = self.result(2)
-        self.assertEqual((last["verdict"], last["why"]), ("none", "configuration"), last)
+        self.assertEqual((last["verdict"], last["unprotected"]), ("drained", None), last)
         self.assertIn("Shutdown status: complete", self.journal(2))
 
     def test_a_sidecar_yaml_of_another_host_drains_nobody_else(self):
@@ -107,7 +107,10 @@ class Stops(HostsCase):
         self.addCleanup(self.systemctl, 2, "restart", SIDECAR)  # when it has its own file again
         self.rewrite(2, "sidecar.yaml", lambda _: (self.cluster.root(1) / "etc" / "stepdown" / "sidecar.yaml").read_text())
         self.systemctl(2, "restart", SIDECAR)
-        self.systemctl(2, "stop", BROKER)
+        self.systemctl(2, "stop", "--no-block", BROKER)
+        c.wait_for("the stop waits", lambda: "a correct configuration" in self.show(2, "StatusText"), interval=0.1)
+        self.sh(2, "stepdown drain --force --reason test", check=True)
+        c.wait_for("it stops", lambda: self.show(2, "ActiveState") in ("inactive", "failed"), interval=0.1)
         last = self.result(2)
         self.assertEqual((last["verdict"], last["why"]), ("incomplete", "wrong_host"), last)
         self.assertIn("Shutdown status: complete", self.journal(2))

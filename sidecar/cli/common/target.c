@@ -300,6 +300,25 @@ int target_open(const char *verb, const struct admin_target *flags, enum target_
         return r < 0 ? report(verb, error, r) : 0;
 }
 
+int target_salvage(const struct admin_target *flags, enum target_use use, struct target *t)
+{
+        const char *path = target_file(flags, use), *login;
+        struct reason why;
+        /* Root must not obey a file that another user has slipped in. */
+        bool is_trusted = kafka_user_enter(path, &why) == 0;
+        int r;
+
+        target_done(t);
+        *t = (struct target){0};
+        r = sidecar_config_salvage(path, is_trusted, NULL, &t->config);
+        if (r < 0 || t->config.broker_kind != BROKER_KAFKA)
+                return r;
+        login = t->config.client_properties;
+        if (kafka_user_enter_for_login(login, &why) == 0)
+                (void)!command_config_load(login[0] ? login : NULL, &why); /* without it, the stop waits */
+        return 0;
+}
+
 void target_done(struct target *t)
 {
         sidecar_config_done(&t->config);

@@ -63,6 +63,9 @@ int target_load(const char *verb, const struct admin_target *flags, enum target_
 /* The same, and switches to the admin listeners if the bootstrap servers are a Stepdown cluster's. */
 int target_open(const char *verb, const struct admin_target *flags, enum target_use use, struct target *ret)
         must_check;
+/* After target_open() has failed for *@t: loads what is valid of the configuration, as
+ * sidecar_config_salvage() does, and applies the login if it can. -ENOMEM. */
+int target_salvage(const struct admin_target *flags, enum target_use use, struct target *t) must_check;
 void target_done(struct target *t);
 /* Applies the client.properties @path to the process. NULL or empty: $STEPDOWN_COMMAND_CONFIG. -EINVAL. */
 int target_log_in(const char *verb, const char *path) must_check;

@@ -14,6 +14,7 @@
 #include "cli/common/admin_ask.h"
 #include "cli/common/kafka_user.h"
 #include "cli/drain/drain_session.h"
+#include "cli/drain/force_line.h"
 #include "cli/drain/restart_report.h"
 #include "cli/common/hook_dry_run.h"
 #include "cli/common/json_out.h"
@@ -27,8 +28,6 @@
 #include "host/unit.h"
 #include "io/json_lines.h"
 
-#define NO_CONFIG "its configuration or credentials are invalid; run stepdown doctor"
-
 struct options {
         int32_t broker;
         bool wait, status, json, undo, clear_stale, record_exit, force, cluster_shutdown, restart,
@@ -36,8 +35,9 @@ struct options {
         int64_t deadline_ms;
         const char *socket, *reason, *result_file;
         struct admin_target target;
-        const char *hint;  /* follows "no response" */
-        bool needs_broker; /* unless the sidecar knows it */
+        const char *line_key; /* see force_line.h */
+        const char *hint;     /* follows "no response" */
+        bool needs_broker;    /* unless the sidecar knows it */
         struct stop_subject subject;
 };
 
@@ -227,6 +227,10 @@ static void fill_session(const struct options *o, const struct sidecar_config *c
                 .config_path = by_systemd && !o->target.endpoints && !o->target.bootstrap
                                        ? target_file(&o->target, TARGET_HOOK)
                                        : NULL,
+                .line_key =
+                        (by_systemd || o->before_stop) && o->wait && !o->undo && (by_systemd || o->broker < 0)
+                                ? o->line_key
+                                : NULL,
                 .undo = o->undo,
                 .wait = o->wait,
                 .live = !by_systemd && !o->json && terminal_is_live(STDERR_FILENO),
@@ -419,47 +423,6 @@ static int run_with_config(struct options *o, const struct sidecar_config *confi
         return status;
 }
 
-/* A stop whose drain did not even begin, for the configuration is wrong: the record says so, and the one of
- * an earlier stop must not stand for it (L6). Where the record belongs is in that configuration; what is left
- * is the default. */
-static void record_no_config(const struct options *o)
-{
-        const char *path = o->result_file ? o->result_file : STOP_RECORD_DEFAULT;
-
-        if (!under_exec_stop() || o->status || o->undo)
-                return;
-        stop_record_enter(path);
-        record_none(path, "configuration");
-        if (o->record_exit) {
-                (void)!stop_record_exit(path); /* a failure was told of just now */
-                return;
-        }
-        slog_warning("stop-unprotected", "the broker stops without protection", SL_STR("why", NO_CONFIG));
-        notify_status(NOTIFY_UNPROTECTED "The hook failed: " NO_CONFIG);
-        notify_barrier();
-}
-
-/* If only the credentials are unreadable, as after a failed renewal, a running sidecar still has the previous
- * ones and can protect the stop. Replaces @config. */
-static bool sidecar_can_stand_in(const struct options *o, struct sidecar_config *config)
-{
-        const char *path = o->target.config ? o->target.config : SIDECAR_CONFIG_DEFAULT;
-        cleanup_with(closep) int fd = -1;
-        struct account user;
-        struct reason why;
-
-        sidecar_config_done(config);
-        *config = (struct sidecar_config){0};
-        /* Root may have rejected this very file, which names the record. */
-        if (geteuid() == 0 && kafka_user_judge(path, &user, &why) != TRUST_ROOT)
-                return false;
-        if (!under_exec_stop() || o->target.bootstrap || o->target.command_config ||
-            sidecar_config_load(path, NULL, config, NULL) < 0 || config->broker_kind != BROKER_KAFKA)
-                return false;
-        fd = json_connect(o->socket ? o->socket : config->control_socket);
-        return fd >= 0;
-}
-
 /* Waiting would only delay the restart. */
 static int nothing_to_drain(void)
 {
@@ -477,12 +440,57 @@ static bool is_hook(const struct options *o)
         return o->before_stop || o->clear_stale;
 }
 
-/* A hook that gave up for an empty or missing token would let an unchecked stop through. The sidecar may
- * still have the token, and otherwise the hook waits for it. */
-static bool can_await_token(const struct options *o, const struct sidecar_config *config)
+/* A hook that gave up for a typo or a missing token would let an unchecked stop through, so it continues with
+ * what is valid. A running sidecar still has the last valid settings. The operator needs to see and to end
+ * such a wait. */
+static bool outlasts_bad_config(const struct options *o)
 {
-        return is_hook(o) && o->wait && !o->dry_run && !o->restart && config->has_valid_keys &&
-               config->broker_kind != BROKER_KAFKA && config->admin_token_file[0] && !config->token;
+        bool precedes_stop = under_exec_stop() || o->record_exit || (is_hook(o) && o->wait && !o->restart);
+
+        if (o->dry_run || o->target.endpoints || o->target.bootstrap)
+                return false;
+        return precedes_stop || o->force || o->status;
+}
+
+static int open_target(const char *verb, const struct options *o, struct target *t)
+{
+        enum target_use use = is_hook(o) ? TARGET_HOOK : TARGET_CHANGE;
+        int r = target_open(verb, &o->target, use, t);
+
+        if (r == 0 || (!is_hook(o) && (t->endpoints || t->bootstrap)) || !outlasts_bad_config(o))
+                return r;
+        r = target_salvage(&o->target, use, t);
+        if (r == 0 && is_hook(o) && o->wait)
+                slog_warning("config-invalid", "the configuration is invalid; the stop waits with the last "
+                                               "valid settings, or the defaults");
+        return r;
+}
+
+static bool has_sidecar(const struct options *o, const struct sidecar_config *config)
+{
+        cleanup_with(closep) int fd = json_connect(o->socket ?: config->control_socket);
+
+        return fd >= 0;
+}
+
+/* Returns whether nothing is left to do, because only the hook could be reached. */
+static bool force_hook(const struct options *o, const struct target *t)
+{
+        bool is_this_hosts =
+                !t->endpoints && !t->bootstrap && (o->broker < 0 || o->broker == t->config.broker_id);
+        enum force_result result;
+
+        if (!o->force || o->undo || is_hook(o) || !is_this_hosts)
+                return false;
+        result = force_line_send(o->line_key, o->reason);
+        /* Those two options ask for the drain's own result. */
+        if (result != FORCE_REACHES_LONE_HOOK || ((o->wait || o->json) && !t->config.is_salvaged))
+                return false;
+        if (o->json)
+                json_out_print(json_pack("{s:b}", "forced", 1));
+        else
+                printf("The waiting stop is forced.\n");
+        return true;
 }
 
 /* The sidecar acts on its own cluster, whichever one the user has named. */
@@ -532,11 +540,14 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 return nothing_to_drain();
         kafka_user_expect_hook();
         stop_record_prepare(writes_record(&o) ? &paths : NULL);
-        if (target_open(self->name, &o.target, is_hook(&o) ? TARGET_HOOK : TARGET_CHANGE, &t) < 0 &&
-            !can_await_token(&o, &t.config) && !sidecar_can_stand_in(&o, &t.config)) {
-                record_no_config(&o);
+        if (open_target(self->name, &o, &t) < 0)
                 return CLI_USAGE;
-        }
+        o.line_key = force_line_key(target_file(&o.target, TARGET_HOOK), &t.config);
+        if (force_hook(&o, &t))
+                return CLI_OK;
+        /* Guessed settings must not make an operator's command act on another broker. */
+        if (t.config.is_salvaged && !is_hook(&o) && !has_sidecar(&o, &t.config))
+                return CLI_USAGE;
         if (writes_record(&o))
                 stop_record_enter(o.result_file ?: t.config.result_file);
         if (o.dry_run)

@@ -16,6 +16,7 @@
 #include "base/slog.h"
 #include "cli/common/terminal.h"
 #include "cli/drain/caller.h"
+#include "cli/drain/force_line.h"
 #include "cli/drain/pod_fate.h"
 #include "drain/drain_record.h"
 #include "drain/drain_run.h"
@@ -44,6 +45,8 @@ struct session {
         struct drain_run *run;
         struct loop_timer *tick, *silence, *again, *deadline, *review;
         struct signals *signals;
+        struct force_line *line;
+        char forced[DRAIN_TEXT_MAX]; /* the reason that has arrived on that line */
         struct loop_fd *main_process;
         int pid_fd;
         int64_t started_ms, printed_ms;
@@ -227,6 +230,11 @@ static struct stop_request current_request(const struct session *s)
         /* the sidecar's, if it got as far as to name one */
         text_copy(r.drain_id, sizeof(r.drain_id), s->starts_again ? "" : s->last.drain_id);
         r.proof = s->last.proof;
+        if (s->forced[0]) {
+                r.terms.force = FORCE_BY_OPERATOR;
+                r.replace = true;
+                memcpy(r.reason, s->forced, sizeof(r.reason));
+        }
         r.terms.deadline_ms = stop_plan_left_ms(&r.terms, clock_mono_ms() - s->started_ms);
         return r;
 }
@@ -331,6 +339,21 @@ static void go_direct(struct session *s, const char *why)
                 leave(s);
 }
 
+/* With a sidecar, the operator's command continues there. The hook remembers it in case that sidecar fails.
+ */
+static bool on_force(const char *reason, void *userdata)
+{
+        struct session *s = userdata;
+        struct stop_request forced;
+
+        text_copy(s->forced, sizeof(s->forced), reason);
+        if (!s->run)
+                return false;
+        forced = current_request(s);
+        (void)!drain_run_start(s->run, &forced); /* during an undo, the next request has the force */
+        return true;
+}
+
 /* --- timers, signals, the main process --- */
 
 static int on_tick(struct loop *l, void *userdata)
@@ -431,17 +454,22 @@ static bool config_has_changed(struct session *s)
                 return false;
         fresh = calloc(1, sizeof(*fresh));
         if (!fresh || sidecar_config_load(s->o->config_path, NULL, fresh, NULL) < 0 ||
-            fresh->broker_kind != s->config->broker_kind) {
+            (fresh->broker_kind != s->config->broker_kind && !s->config->is_salvaged)) {
                 (void)config_free(fresh);
                 return false;
         }
         slog_notice("reloaded", "the configuration has changed during the wait");
+        /* No driver may exist during a login. */
+        if (s->config->is_salvaged && !s->sidecar) {
+                s->run = drain_run_free(s->run);
+                (void)!sidecar_config_log_in(fresh, NULL); /* without it, the stop keeps waiting */
+        }
         s->config_file = st;
         s->config = s->reloaded = fresh;
         s->last.config_path = fresh->path;
         if (s->sidecar) {
                 tell_sidecar(s, "reload");
-        } else if (s->run) { /* it refers to the old one */
+        } else { /* the run refers to the old one */
                 s->error = start_direct(s);
                 if (s->error < 0)
                         leave(s);
@@ -456,7 +484,7 @@ static int on_review(struct loop *l, void *userdata)
         int64_t began_ms = clock_mono_ms();
         struct session *s = userdata;
         bool has_new_job = stop_is_local(&s->request) ? jobs_have_changed(s) : fate_has_changed(s);
-        bool needs_sidecar = s->last.is_held || s->reloaded;
+        bool needs_sidecar = s->last.is_held || s->reloaded || s->config->is_salvaged;
 
         (void)l;
         loop_timer_arm(s->review, REVIEW_MS, 0);
@@ -562,6 +590,7 @@ static void session_done(struct session *s)
         (void)json_conn_free(s->sidecar);
         (void)drain_run_free(s->run);
         (void)config_free(s->reloaded);
+        (void)force_line_close(s->line);
         (void)signals_free(s->signals);
         (void)loop_fd_remove(s->main_process);
         (void)loop_free(s->loop);
@@ -600,6 +629,8 @@ static int wait_for_verdict(struct session *s)
         if (stop_terms_are_open(&s->request.terms) || may_change || s->fate != FATE_UNASKED)
                 loop_timer_arm(s->review, REVIEW_MS, 0);
         arm_watchdog(s);
+        if (s->o->line_key) /* without the line, --force still works through the sidecar or the controller */
+                (void)!force_line_open(s->loop, s->o->line_key, on_force, s, &s->line);
         r = ask_sidecar(s, s->o->undo ? "undo" : "drain");
         s->sidecar_may_return = r < 0;
         if (r < 0)

@@ -21,6 +21,7 @@ struct drain_session_options {
         bool force, cluster_stop;
         bool restart;            /* the caller has said that the broker starts again */
         const char *config_path; /* a service's stop follows the changes of this file; may be NULL */
+        const char *line_key;    /* of a hook that --force can reach directly; may be NULL */
         bool undo;               /* undo instead of drain */
         bool wait;               /* else: leave as soon as the drain is accepted or has to wait */
         bool live;               /* a progress line on the terminal */

@@ -7,10 +7,9 @@
 #include "base/json_get.h"
 #include "base/text.h"
 #include "cli/common/verbs.h"
-#include "drain/sidecar_config.h"
+#include "cli/drain/force_line.h"
 #include "io/json_lines.h"
 
-#define INSTANCES  "/etc/stepdown/sidecar?*.yaml"
 #define TIMEOUT_MS 3500
 
 static bool stop_waits(const char *config_path)
@@ -19,6 +18,8 @@ static bool stop_waits(const char *config_path)
         json_auto_t *response = NULL;
         const json_t *status;
 
+        if (force_line_is_open(config_path))
+                return true;
         /* A file with a problem still names its socket. */
         (void)!sidecar_config_load(config_path, NULL, &config, NULL);
         if (!config.filled ||
@@ -33,7 +34,7 @@ int waiting_unit_find(char path[PATH_MAX], const char **ret)
         cleanup_with(globfree) glob_t instances = {0};
         const char *found = NULL;
 
-        if (glob(INSTANCES, 0, NULL, &instances) != 0 || stop_waits(SIDECAR_CONFIG_DEFAULT))
+        if (glob(SIDECAR_CONFIG_INSTANCES, 0, NULL, &instances) != 0 || stop_waits(SIDECAR_CONFIG_DEFAULT))
                 return 0;
         for (size_t i = 0; i < instances.gl_pathc; i++) {
                 const char *candidate = instances.gl_pathv[i];

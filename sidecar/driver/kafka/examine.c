@@ -134,6 +134,13 @@ static void examine_controller(struct exam *e, struct finding *f)
                 conclude(f, OK, "", "an active controller responds");
         e->can_judge = f->result == OK;
         f->is_outage = !e->can_judge;
+        for (const struct kafka_node *n = v->nodes; e->can_judge && n < v->nodes + v->n_nodes; n++)
+                if (n->lost_vote)
+                        conclude(f, WARNING,
+                                 "follow \"Replace a voter's disk\" in the manual; until then, other voters' "
+                                 "stops may wait",
+                                 "node %" PRId32 " has lost its vote with its disk, and only observes",
+                                 n->id);
 }
 
 static void examine_node(struct exam *e, struct finding *f)
@@ -287,6 +294,17 @@ static void examine_slot_replicas(struct exam *e, struct finding *f)
                          p ? "holds the drain slot" : "can be created");
 }
 
+static const char *slot_fix(int error, const char *why)
+{
+        if (is_denial(error))
+                return "repair the slot's topic; until then, nodes can stop at the same time";
+        /* Kafka has one error code for too few brokers, and only its text mentions cordons (KIP-1066). */
+        if (strstr(why, "cordon"))
+                return "clear cordoned.log.dirs on one broker until the topic exists, and start any broker "
+                       "that is offline";
+        return "start the brokers that are offline, or ZooKeeper";
+}
+
 static void examine_slot(struct exam *e, struct finding *f)
 {
         struct kafka *k = e->k;
@@ -311,10 +329,7 @@ static void examine_slot(struct exam *e, struct finding *f)
         r = e->step->access == SLOT_READ ? slot_verify(k) : slot_create(k, true);
         f->is_outage &= !is_denial(r);
         if (r < 0)
-                conclude(f, FAILED,
-                         is_denial(r) ? "repair the slot's topic; until then, nodes can stop at the same time"
-                                      : "start the brokers that are offline, or ZooKeeper",
-                         "%s", k->reply->why.text);
+                conclude(f, FAILED, slot_fix(r, k->reply->why.text), "%s", k->reply->why.text);
         else
                 examine_slot_replicas(e, f);
 }

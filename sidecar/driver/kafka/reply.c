@@ -138,8 +138,9 @@ static void describe_quorum(const struct step *s, struct reason *ret)
         /* If the quorum is unknown, a voter that does not count may well be running. */
         for (const struct kafka_node *n = s->view->nodes; n < s->view->nodes + s->view->n_nodes; n++)
                 if (n->voter && n->id != s->broker && !c->quorum_unknown && !view_voter_is_alive(s->view, n))
-                        reason_format(&fix, "node %" PRId32 " is down or behind: start it, or wait for it",
-                                      n->id);
+                        reason_format(&fix, "node %" PRId32 " %s", n->id,
+                                      n->lost_vote ? LOST_VOTE_TEXT
+                                                   : "is down or behind: start it, or wait for it");
         for (const struct kafka_node *n = s->view->nodes; n < s->view->nodes + s->view->n_nodes; n++)
                 if (n->caught_up && n->departing && n->id != s->broker && step_rank(s, n->id) == RANK_LEAVING)
                         reason_format(&fix, LEAVING_CAUSE, n->id, n->id);

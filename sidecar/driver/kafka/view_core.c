@@ -189,6 +189,21 @@ bool quorum_is_alone(const struct describe_quorum_response_partition *p, int64_t
         return true;
 }
 
+/* In a dynamic quorum (KIP-853), a vote belongs to a directory. An observer that is merely remembered from
+ * before the node became a voter has fetched less recently than the voter. */
+static bool has_lost_vote(const struct describe_quorum_response_partition *p,
+                          const struct describe_quorum_replica *voter)
+{
+        for (const struct describe_quorum_replica *o = p->observers.items;
+             o < p->observers.items + p->observers.n; o++)
+                if (o->replica_id == voter->replica_id &&
+                    o->last_fetch_timestamp > voter->last_fetch_timestamp &&
+                    memcmp(&o->replica_directory_id, &voter->replica_directory_id,
+                           sizeof(o->replica_directory_id)) != 0)
+                        return true;
+        return false;
+}
+
 int view_set_quorum(struct kafka_view *v, const struct describe_quorum_response *q)
 {
         const struct describe_quorum_response_partition *p = quorum_of(q);
@@ -204,6 +219,7 @@ int view_set_quorum(struct kafka_view *v, const struct describe_quorum_response 
                 if (!n)
                         return -E2BIG;
                 n->voter = true;
+                n->lost_vote = has_lost_vote(p, voter);
                 n->caught_up = now_ms <= 0 ? voter->log_end_offset >= p->high_watermark
                                            : voter->last_caught_up_timestamp >=
                                                      MAX(now_ms - QUORUM_LAG_MS, INT64_C(0));

@@ -23,6 +23,9 @@ struct voter_progress {
         int64_t log_end_offset;
 };
 
+#define LOST_VOTE_TEXT                                                                                       \
+        "has lost its vote with its disk, and only observes: see \"Replace a voter's disk\" in the manual"
+
 struct kafka_node {
         int32_t id;
         char host[256], rack[256];
@@ -33,6 +36,7 @@ struct kafka_node {
         enum contact contact;
         const char *login_failure; /* why this client could not log in to it; usually NULL */
         bool voter, caught_up;
+        bool lost_vote;  /* the voter has returned with another directory ID, and only observes */
         bool departing;  /* view_check() counts it as gone */
         bool in_sync;    /* by its own view and a peer's; known only for a holder of the slot that has left */
         int32_t min_isr; /* its default for min.insync.replicas; 0: not asked */

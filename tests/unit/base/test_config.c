@@ -59,7 +59,10 @@ static void load(void **state, const char *yaml, const char *const *overrides, s
                 assert_int_equal(fs_write_atomic(path, yaml, strlen(yaml)), 0);
         *ret = (struct loaded){0};
         ret->result = config_read(rows, ARRAY_SIZE(rows),
-                                  &(struct config_sources){path, "TEST_STEPDOWN_", overrides, NULL},
+                                  &(struct config_sources){.path = path,
+                                                           .env_prefix = "TEST_STEPDOWN_",
+                                                           .overrides = overrides,
+                                                           .dialect = NULL},
                                   &ret->target, &(struct config_outcome){0}, &ret->error);
 }
 

@@ -210,8 +210,9 @@ static int use_config(void *userdata)
         int r;
 
         r = config_read(rows, ARRAY_SIZE(rows),
-                        &(struct config_sources){userdata, "TEST_STEPDOWN_",
-                                                 (const char *[]){"broker.id=2", NULL}, NULL},
+                        &(struct config_sources){.path = userdata,
+                                                 .env_prefix = "TEST_STEPDOWN_",
+                                                 .overrides = (const char *[]){"broker.id=2", NULL}},
                         &t, &(struct config_outcome){0}, &error);
         if (r == 0 && (error || t.id != 2))
                 r = -EIO;

@@ -98,7 +98,7 @@ static void every_address_is_not_advertised(void **state)
                 assert_refused(&l, "advertised.listeners: ");
 
                 (void)snprintf(text, sizeof(text), "listeners=%s", wildcards[i]);
-                LOAD(&l, text, "advertised.listeners=PLAINTEXT://h:9092");
+                LOAD(&l, text, "advertised.listeners=PLAINTEXT://h:9092", "admin.listener=:9644");
                 assert_int_equal(l.r, 0);
                 unload(&l);
         }

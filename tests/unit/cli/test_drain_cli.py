@@ -417,6 +417,7 @@ class DrainTest(SidecarCase):
 
     def test_exec_stop_drains_no_other_hosts_broker(self):
         """sidecar.yaml was copied from there. The broker itself hands over when SIGTERM comes."""
+        self.set("DEADLINE_POLICY", "proceed")
         an_hour_ago = int(time.time() * 1000) - 3600000
         main = self.main_process()
         own = {"pid": main.pid, "started_ms": int(time.time() * 1000)}
@@ -649,21 +650,37 @@ class DrainTest(SidecarCase):
         self.assertIn("result-not-written", err)
         self.assertFalse(os.path.exists(self.dir + "/last-stop.json"))
 
-    def test_L6_a_stop_with_a_wrong_configuration_has_a_record(self):
+    def test_a_stop_with_a_wrong_setting_is_drained_with_the_others(self):
         self.fake(leaders=4)
-        path = self.dir + "/last-stop.json"
-        with open(path, "w", encoding="utf-8") as f:
-            json.dump({"verdict": "drained", "invocation_id": "earlier"}, f)
         self.set("DRAIN_DEADLINE", "soon")
         env = self.exec_stop(self.main_process())
-        self.assertEqual(self.finish(self.drain("--wait", "--result-file", path, env=env))[0], 64)
+        status, _, err = self.finish(self.drain("--wait", env=env))
+        self.assertEqual(status, 0, err)
+        self.assertIn("'drain.deadline' is 'soon'", err)
+        self.assertEqual(self.finish(self.drain("--record-exit", env={**env, "EXIT_STATUS": "0"}))[0], 0)
         record = self.record()
-        self.assertEqual((record["verdict"], record["why"], record["invocation_id"]), ("none", "configuration", "0123"))
-        wait_until("the unit's status says so", lambda: self.notify.with_prefix("STATUS=UNPROTECTED STOP."))
-        self.assertEqual(self.finish(self.drain("--record-exit", "--result-file", path, env={**env, "EXIT_STATUS": "0"}))[0], 64)
-        record = self.record()
-        self.assertEqual((record["verdict"], record["why"], record["exit_status"]), ("none", "configuration", "0"))
-        self.assertEqual(record["unprotected"], "the stop hook failed")
+        self.assertEqual((record["verdict"], record["unprotected"], record["exit_status"]), ("drained", None, "0"))
+
+    def test_force_reaches_a_hook_without_a_valid_file_a_sidecar_or_a_controller(self):
+        self.fake(servers=[{"role": "closed"}])
+        path = self.dir + "/broken.yaml"
+        with open(path, "w", encoding="utf-8") as f:
+            f.write("no.controller.budget: 1s\ndeadline.policy: 'block\n")
+        force = ("--config", path, "--force", "--reason", "a test")
+        self.assertEqual(self.finish(self.drain(*force))[0], 64)  # no stop waits
+        hook = self.drain("--wait", "--config", path, env=self.exec_stop(self.main_process()))
+        wait_until("it blocks", lambda: any("deadline.policy is block" in s for s in self.notify.with_prefix("STATUS=")))
+        self.assertEqual(self.finish(self.drain(*force))[:2], (0, "The waiting stop is forced.\n"))
+        self.finish(hook)
+        self.assertEqual((self.record()["gap"], self.record()["reason"]), ("unchecked", "a test"))
+
+    def test_a_stop_with_another_hosts_configuration_waits_until_it_is_forced(self):
+        self.fake(leaders=4, pid=4711, started_ms=int(time.time() * 1000) - 3600000)
+        hook = self.drain("--wait", env=self.exec_stop(self.main_process()))
+        wait_until("it waits", lambda: any("a correct configuration" in s for s in self.notify.with_prefix("STATUS=")))
+        self.assertEqual(self.finish(self.drain("--force", "--reason", "a test"))[0], 0)
+        self.assertEqual((self.finish(hook)[0], self.record()["why"]), (75, "wrong_host"))
+        self.assertFalse([r for r in self.state()["requests"] if r["method"] == "PUT" and "drain" in r["path"]])
 
     # --- signals and terminals ---
 

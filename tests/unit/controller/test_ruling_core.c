@@ -25,7 +25,7 @@ static void each_policy_changes_only_its_own_cause(void **state)
                 enum ruling_decision decision; /* for cause a */
                 enum stop_gap gap;
         } rows[] = {
-                {CAUSE_NONE, CAUSE_SINGLE_REPLICA, {0}, RULING_GO, GAP_NONE},
+                {CAUSE_NONE, CAUSE_SINGLE_REPLICA, {0}, RULING_GO, GAP_SINGLE_REPLICA},
                 {CAUSE_NONE, CAUSE_OUTAGE, {0}, RULING_GO, GAP_NONE},
                 {CAUSE_OFFLINE, CAUSE_SLOT_HELD, {0}, RULING_GO, GAP_NONE},
                 {CAUSE_CLUSTER_SHUTDOWN, CAUSE_REPLICAS, {0}, RULING_GO, GAP_NONE},

@@ -166,13 +166,16 @@ static void the_line_says_how_many_remain_how_fast_until_when_and_what_holds_it_
 static void a_measured_catch_up_replaces_the_forecast_of_the_queue(void **state)
 {
         struct drain_status s = {.state = DRAIN_WAITING,
-                                 .forecast = {.phase = FORECAST_DOWN, .broker = 3},
+                                 .forecast = {.phase = FORECAST_STOPPING, .broker = 3},
                                  .queue = {.position = 1, .length = 1, .wait_ms = 1000, .total_ms = 9000}};
         char line[512];
 
         (void)state;
         drain_status_line(&s, line, sizeof(line));
         assert_non_null(strstr(line, "about 1 s until its turn"));
+        s.forecast.phase = FORECAST_DOWN;
+        drain_status_line(&s, line, sizeof(line));
+        assert_null(strstr(line, "until its turn"));
         s.forecast.phase = FORECAST_CATCHING_UP;
         s.forecast.catch_up =
                 (struct catch_up_forecast){.state = CATCH_UP_MOVING, .bytes = 30000000, .left_ms = 300000};

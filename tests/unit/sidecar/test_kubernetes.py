@@ -119,7 +119,8 @@ class Gate(SidecarCase):
             self.assertEqual(self.evict(pod, namespace), {"uid": "u-1", "allowed": True})
         self.assertEqual(self.drains("GET"), [])
 
-    def test_L5_no_controller_is_not_waited_for_without_end(self):
+    def test_the_failure_policy_ignore_ends_the_wait_for_a_controller(self):
+        self.set("GATE_FAILURE_POLICY", "ignore")
         self.fake(servers=[{"role": "closed"}])
         self.set("NO_CONTROLLER_BUDGET", "300ms")
         self.open_gate()
