@@ -10,6 +10,7 @@ const struct cli_verb *const cli_verbs[] = {
         &cli_verb_drains,
         &cli_verb_state_changes,
         &cli_verb_drain,
+        &cli_verb_restart,
         &cli_verb_roll,
         &cli_verb_demote,
         &cli_verb_shutdown_broker,

@@ -44,6 +44,12 @@ class Roll(HostsCase):
             self.assertEqual((self.cluster.result(i)["verdict"], self.show(i, "Result")), ("drained", "success"))
         self.assertIn("its stop: drained", r.stdout)
 
+    def test_restart_needs_no_option(self):
+        before = self.pids()
+        self.sh(1, "timeout 120 stepdown restart", check=True)
+        self.assertEqual([a != b for a, b in zip(before, self.pids(), strict=True)], [i == 1 for i in self.cluster.ids])
+        self.assertEqual((self.cluster.result(1)["verdict"], self.cluster.result(1)["unprotected"]), ("drained", None))
+
     def test_a_stop_that_is_not_clean_ends_the_roll_once_the_broker_is_back(self):
         """The broker does not end on SIGTERM, and systemd kills it: the next one would go the same way."""
         controller = self.view()["controller"]

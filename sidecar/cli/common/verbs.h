@@ -31,7 +31,7 @@ extern const struct cli_verb cli_verb_state_changes;
 extern const struct cli_verb cli_verb_check;
 extern const struct cli_verb cli_verb_broker;
 extern const struct cli_verb cli_verb_drains;
-extern const struct cli_verb cli_verb_roll;
+extern const struct cli_verb cli_verb_restart, cli_verb_roll;
 extern const struct cli_verb cli_verb_cluster;
 extern const struct cli_verb cli_verb_dev;
 extern const struct cli_verb cli_verb_completion;

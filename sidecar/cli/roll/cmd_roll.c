@@ -21,7 +21,6 @@
 #include "cli/common/verbs.h"
 
 #define STATE_BYTES  (1 << 20)
-#define PROBE_TOPIC  "__stepdown-probe"
 #define PROBE_MIN_MS 10000 /* the first measurement takes seven seconds */
 #define AT(member)   offsetof(struct roll_options, member)
 
@@ -171,32 +170,12 @@ static const char *why_no_state(int r)
 
 /* --- the command line --- */
 
-static void set_defaults(struct roll_options *o)
-{
-        *o = (struct roll_options){
-                .max_unavailable = 1,
-                .deadline_ms = 1500000,
-                .return_ms = 900000,
-                .heal_ms = 600000,
-                .command_ms = 2700000,
-                .probe_slack_ms = 20,
-                .probe_ms = 300000,
-                .probe_topic = PROBE_TOPIC,
-                .host_command = "ssh -o BatchMode=yes {host}",
-                .restart = "systemctl restart stepdown-broker",
-                .stop = "systemctl stop stepdown-broker",
-                .start = "systemctl start stepdown-broker",
-                .verdict = ROLL_VERDICT_DEFAULT,
-        };
-}
-
 static int check_usage(const struct cli_verb *self, const struct roll_options *o)
 {
         const struct command_place place = {.host = "host", .broker = 1, .command = "true"};
         struct command_words words;
-        struct roll_options defaults;
+        const struct roll_options defaults = roll_default_options();
 
-        set_defaults(&defaults);
         if (o->dry_run + o->resume + o->abort + o->status > 1)
                 return cli_usage(self, "specify only one of --dry-run, --resume, --abort, --status");
         if (o->no_probe && (o->probe || !o->resume))
@@ -246,7 +225,7 @@ static int parse_over(const struct cli_verb *self, int argc, char **argv, const 
 {
         int n;
 
-        set_defaults(o);
+        *o = roll_default_options();
         roll_options_restore(self, kept, o);
         return cli_parse(self, argc, argv, o, &n);
 }
@@ -436,10 +415,9 @@ static int run_locked(const struct cli_verb *self, int argc, char **argv, struct
 static int run(const struct cli_verb *self, int argc, char **argv)
 {
         cleanup_with(freep) char *path = NULL;
-        struct roll_options o;
+        struct roll_options o = roll_default_options();
         int r;
 
-        set_defaults(&o);
         if (!cli_begin(self, argc, argv, &o, NULL, &r))
                 return r;
         r = check_usage(self, &o);

@@ -200,6 +200,9 @@ static enum roll_trouble find_trouble(const struct roll *r, const struct roll_lo
         bool repair = false;
         int32_t gone = ROLL_UNKNOWN, drained = ROLL_UNKNOWN;
 
+        /* Its drain waits for the others, and has a place in their queue. */
+        if (r->params.takes_turn)
+                return ROLL_NO_TROUBLE;
         if (!look->answered)
                 return ROLL_NO_CONTROLLER;
         for (int32_t i = 0; i < r->n; i++) {
@@ -516,6 +519,10 @@ static bool begin_next(struct roll *r, const struct roll_look *look, int64_t now
         }
         if (now_ms < b->retry_at_ms || (under_way == 0 && now_ms - r->calm_ms < r->params.pause_ms))
                 return false;
+        if (!waits_for_repair(b) && r->params.takes_turn) {
+                enter(b, ROLL_DRAINING, now_ms);
+                return order_drain(b, ret);
+        }
         if (!waits_for_repair(b))
                 return order(b, ROLL_JOB_CHECK, ret);
         b->single = look->offline;
@@ -571,7 +578,10 @@ static bool waits_for_host(const struct roll *r, const struct roll_broker *b, in
 static void on_command_failed(struct roll *r, struct roll_broker *b, enum roll_job job,
                               enum roll_result result, int64_t now_ms)
 {
-        b->retry_at_ms = now_ms + r->params.retry_ms;
+        /* Whatever has ended the roll may be about to kill it, so the undo of its drain must not wait. */
+        bool needs_undo = r->state == ROLL_ENDING && (job == ROLL_JOB_RESTART || job == ROLL_JOB_STOP);
+
+        b->retry_at_ms = needs_undo ? now_ms : now_ms + r->params.retry_ms;
         if (result == ROLL_NOT_YET && waits_for_host(r, b, now_ms))
                 return;
         b->attempts++;

@@ -97,6 +97,7 @@ struct roll_params { /* durations in milliseconds */
         int32_t max_away;
         bool split;         /* stop, a command between, start; else one restart */
         bool any_restart;   /* whoever restarts a broker's process has done what the roll is for */
+        bool takes_turn;    /* one broker among other restarts: only its drain judges the cluster */
         bool degraded;      /* partitions that were under-replicated when it began are none of its business */
         int64_t return_ms;  /* until a host can start its broker; then until that one is registered again */
         int64_t heal_ms;    /* without progress, until what is out of sync is in sync */

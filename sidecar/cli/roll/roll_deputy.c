@@ -12,17 +12,28 @@
 
 #define BLANKS " \t\r\n"
 
+static bool names_unit(const struct sidecar_config *config)
+{
+        return config->broker_unit && config->broker_unit[0] &&
+               strcmp(config->broker_unit, SIDECAR_BROKER_UNIT) != 0;
+}
+
+const char *roll_unit_of(const struct sidecar_config *config)
+{
+        if (names_unit(config))
+                return config->broker_unit;
+        return config->broker_kind == BROKER_KAFKA ? "kafka.service" : SIDECAR_BROKER_UNIT;
+}
+
 void roll_use_kafka_unit(struct roll_options *o, const struct sidecar_config *config,
                          struct roll_kafka_commands *storage)
 {
         static const char *const verbs[] = {"restart", "stop", "start"};
         const char **members[] = {&o->restart, &o->stop, &o->start};
-        const char *unit = config->broker_unit;
+        const char *unit = names_unit(config) ? config->broker_unit : "kafka";
         const size_t size = sizeof(storage->text[0]);
         struct protect_names names;
 
-        if (!unit || !unit[0] || strcmp(unit, "stepdown-broker.service") == 0)
-                unit = "kafka";
         for (size_t i = 0; i < ARRAY_SIZE(verbs); i++) {
                 (void)snprintf(storage->text[i], size, "systemctl %s stepdown-broker", verbs[i]);
                 if (strcmp(*members[i], storage->text[i]) != 0)
@@ -132,7 +143,7 @@ static int serve_save(const struct roll_mandate *m, json_t *record)
         const json_t *brokers = json_object_get(record, "brokers");
         cleanup_with(freep) char *text = NULL;
 
-        if (m->options->dry_run)
+        if (m->options->dry_run || !m->state_file)
                 return -EPERM;
         for (size_t i = 0; !m->options->statefulset && i < json_array_size(brokers); i++) {
                 const json_t *b = json_array_get(brokers, i);

@@ -16,7 +16,7 @@ struct roll_mandate {
         const struct roll_options *options;
         const struct sidecar_config *config; /* empty if another user can change its file */
         const struct roll_record *record;
-        const char *state_file;
+        const char *state_file; /* NULL: there is none */
         int *lock_fd;
 };
 
@@ -24,6 +24,8 @@ struct roll_kafka_commands {
         char text[4][300];
 };
 
+/* The systemd unit of the host's broker. */
+const char *roll_unit_of(const struct sidecar_config *config);
 /* Replaces the default commands in @o by those for Kafka's unit, which then point into @storage. */
 void roll_use_kafka_unit(struct roll_options *o, const struct sidecar_config *config,
                          struct roll_kafka_commands *storage);

@@ -107,6 +107,7 @@ static void end_if_records_at_risk(const struct work *w, const struct drain_stat
         outcome = stop_outcome_of(&e);
         if (!outcome.has_forced_leaders && !outcome.leaves_leaders)
                 return;
+        roll_record_note(w->drains->record, w->id)->is_unprotected = true;
         ev->say(w->id, stop_gap_text(GAP_RECORDS_AT_RISK), ev->userdata);
         roll_end(roll, ROLL_DRAIN_FAILED, w->id, clock_mono_ms());
 }
@@ -122,6 +123,7 @@ static void report_gap(const struct work *w, const struct drain_status *st, stru
         roll_find(&w->drains->record->roll, w->id)->unclean |= drain_status_outcome(st).has_forced_leaders;
         if (!drain_status_unprotected(st))
                 return;
+        note->is_unprotected = true;
         (void)snprintf(note->verdict, sizeof(note->verdict), "%s, unprotected", drain_phase_name(st->state));
         (void)snprintf(text, sizeof(text), "its stop is unprotected: %.500s", drain_status_unprotected(st));
         ev->say(w->id, text, ev->userdata);
@@ -173,10 +175,15 @@ static void fill_job(const struct work *w, struct stop_request *ret)
 
         (void)snprintf(reason, DRAIN_TEXT_MAX, "rolling restart %s%s%.150s", w->drains->record->id,
                        o->reason ? ": " : "", o->reason ? o->reason : "");
-        *ret = stop_plan(o->job ? BY_ROLL_JOB : BY_ROLL,
+        *ret = stop_plan(o->is_local ? BY_TURN
+                         : o->job    ? BY_ROLL_JOB
+                                     : BY_ROLL,
                          &(struct stop_options){.deadline_ms = o->deadline_ms, .intent = STOP_INTENT_RESTART},
                          &w->drains->config->limits);
-        stop_request_describe(ret, reason, "stepdown roll");
+        if (o->is_local)
+                stop_request_describe(ret, o->reason ?: "restart", "stepdown restart");
+        else
+                stop_request_describe(ret, reason, ROLL_REQUESTER);
 }
 
 static void on_change(struct drain_run *run, enum drain_phase from, void *userdata)

@@ -9,6 +9,8 @@
 #include "drain/drain_status.h"
 #include "drain/sidecar_config.h"
 
+#define ROLL_REQUESTER "stepdown roll"
+
 struct roll_drains;
 
 /* How a drain stands; at every change. */

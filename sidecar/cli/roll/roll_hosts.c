@@ -109,6 +109,7 @@ static void read_verdict(const struct host_job *j, const char *output)
                         "the result of the stop is unknown: the --verdict command printed no record of it",
                         ev->userdata);
         } else {
+                roll_record_note(j->hosts->record, j->id)->is_unprotected |= unprotected;
                 harm = b->unclean || ends_roll(evidence.ending, result, gap);
                 (void)snprintf(text, sizeof(text), "%.24s%s%.20s%s", verdict, harm && result ? ", " : "",
                                harm && result ? result : "", unprotected ? ", unprotected" : "");

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "cli/roll/roll_job_core.h"
+#include "cli/roll/roll_leftover.h"
 #include "cli/roll/roll_plan.h"
 
 #define POLL_S 2
@@ -17,7 +18,7 @@ struct job {
         struct kube_target target;
         struct kube_set set; /* as first read with this Job's name */
         struct ensemble_watch ensemble;
-        bool is_alone;
+        bool is_alone, has_undone;
         int status;        /* anything but CLI_OK ends a wait */
         struct reason why; /* of the current wait */
 };
@@ -65,9 +66,6 @@ static enum job_wait delete_predecessors(struct job *j)
         json_auto_t *deleted = NULL;
         char others[200];
 
-        /* Any later Job belongs to the next upgrade. */
-        if (j->is_alone)
-                return JOB_WAIT_NONE;
         (void)snprintf(others, sizeof(others),
                        "jobs?propagationPolicy=Foreground&labelSelector=stepdown/job,stepdown/job!=%.63s",
                        j->name);
@@ -77,6 +75,17 @@ static enum job_wait delete_predecessors(struct job *j)
         reason_format(&j->why, "the previous Job has not ended");
         j->is_alone = json_array_size(json_object_get(deleted, "items")) == 0;
         return j->is_alone ? JOB_WAIT_NONE : JOB_WAIT_PREDECESSOR;
+}
+
+/* A predecessor that was killed has left its broker drained, also if this Job has nothing to roll. */
+static enum job_wait undo_leftovers(struct job *j, const struct kube_pods *pods)
+{
+        /* That drain has been followed by its stop, whose hook may be using it. */
+        for (int32_t i = 0; i < pods->n; i++)
+                if (pods->items[i].terminating)
+                        return JOB_WAIT_NONE;
+        j->has_undone = j->has_undone || roll_leftovers_undo(j->setup->config, &j->why) == 0;
+        return j->has_undone ? JOB_WAIT_NONE : JOB_WAIT_CONTROLLER;
 }
 
 static enum job_wait check_zookeeper(struct job *j)
@@ -114,7 +123,7 @@ static enum job_wait plan(struct job *j)
 static enum job_wait prepare(struct job *j)
 {
         cleanup_with(kube_pods_done) struct kube_pods pods = {0};
-        const enum job_wait wait = claim_revision(j, &pods);
+        enum job_wait wait = claim_revision(j, &pods);
 
         if (wait != JOB_WAIT_NONE)
                 return wait;
@@ -122,7 +131,15 @@ static enum job_wait prepare(struct job *j)
         if (!j->setup->options->brokers &&
             roll_plan_delete_broken(&j->target, &j->set, &pods, j->why.text) < 0)
                 return JOB_WAIT_API;
-        return delete_predecessors(j) ?: check_zookeeper(j) ?: plan(j);
+        /* Any later Job belongs to the next upgrade. The pods are listed again once the last earlier one has
+         * ended. */
+        if (!j->is_alone) {
+                wait = delete_predecessors(j);
+                return wait ?: prepare(j);
+        }
+        wait = undo_leftovers(j, &pods);
+        /* Without a controller, ZooKeeper's pods may need their repair first. */
+        return check_zookeeper(j) ?: wait ?: plan(j);
 }
 
 /* Repeats @step until it waits for nothing, or until the Job has failed. */

@@ -15,6 +15,7 @@ struct roll_options {
         int32_t max_unavailable;
         int64_t deadline_ms, return_ms, heal_ms, pause_ms, command_ms;
         bool refuse_rf1, degraded;
+        bool is_local; /* `stepdown restart` */
         /* what is measured */
         bool probe, no_probe;
         const char *probe_topic, *probe_groups;

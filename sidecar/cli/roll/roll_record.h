@@ -12,9 +12,10 @@
 
 struct roll_note { /* of one broker, for people; times in milliseconds, ROLL_UNKNOWN: not known */
         char host[256];
-        char pod[64];     /* uid of the pod that has to go; "" */
-        char verdict[64]; /* of its stop, as its host recorded it; "" */
-        int32_t moved;    /* leaderships */
+        char pod[64];        /* uid of the pod that has to go; "" */
+        char verdict[64];    /* of its stop, as its host recorded it; "" */
+        bool is_unprotected; /* its stop; not kept on disk */
+        int32_t moved;       /* leaderships */
         int64_t drain_ms, away_ms, behind_ms;
         int64_t stall_ms; /* the longest wait of a write of the probe; 0: not measured */
         struct command_process running;

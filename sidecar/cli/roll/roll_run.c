@@ -43,16 +43,37 @@ struct run {
         struct roll_backend *backend;
         struct roll_probe *probe; /* NULL without --probe */
         bool looking, stale;      /* a look is under way; it was begun before something ended */
-        bool left;                /* told twice to stop */
-        int32_t checked;          /* whose forecast is asked for */
-        char *saved;              /* what the file holds */
+        bool is_interrupted;
+        bool left;       /* told twice to stop */
+        int32_t checked; /* whose forecast is asked for */
+        char *saved;     /* what the file holds */
         enum roll_phase told[ROLL_BROKERS_MAX];
         enum roll_trouble told_trouble;
         bool told_failover;
+        enum stop_cause told_cause;
         int64_t away_since[ROLL_BROKERS_MAX], back_since[ROLL_BROKERS_MAX];
 };
 
 static void look(struct run *run);
+
+struct roll_options roll_default_options(void)
+{
+        return (struct roll_options){
+                .max_unavailable = 1,
+                .deadline_ms = 1500000,
+                .return_ms = 900000,
+                .heal_ms = 600000,
+                .command_ms = 2700000,
+                .probe_slack_ms = 20,
+                .probe_ms = 300000,
+                .probe_topic = PROBE_TOPIC,
+                .host_command = "ssh -o BatchMode=yes {host}",
+                .restart = "systemctl restart stepdown-broker",
+                .stop = "systemctl stop stepdown-broker",
+                .start = "systemctl start stepdown-broker",
+                .verdict = ROLL_VERDICT_DEFAULT,
+        };
+}
 
 void roll_fill_params(const struct roll_options *o, struct roll_params *ret)
 {
@@ -61,6 +82,7 @@ void roll_fill_params(const struct roll_options *o, struct roll_params *ret)
                 .split = !o->statefulset && o->between,
                 .any_restart = !o->statefulset && !o->between,
                 .degraded = o->degraded,
+                .takes_turn = o->is_local,
                 .return_ms = o->return_ms,
                 .heal_ms = o->heal_ms,
                 .offline_ms = 10000,
@@ -88,7 +110,7 @@ int roll_lock(const char *state_file)
         return TAKE_FD(fd);
 }
 
-static int save(struct run *run)
+static int write_state(struct run *run)
 {
         char *text = roll_record_format(run->record);
         int r = text ? 0 : -ENOMEM;
@@ -104,6 +126,12 @@ static int save(struct run *run)
         if (r < 0)
                 free(text);
         return r;
+}
+
+/* The restart of one broker has nothing to resume. */
+static int save(struct run *run)
+{
+        return run->setup->options->is_local ? 0 : write_state(run);
 }
 
 /* --- what is told --- */
@@ -285,6 +313,16 @@ static int on_running(int32_t id, const struct command_process *p, void *userdat
 
 static void on_drain(int32_t id, const struct drain_status *st, void *userdata)
 {
+        struct run *run = userdata;
+        char line[DRAIN_LINE_SIZE];
+
+        /* A roll's own check has said what it waits for, but a restart waits in its drain. */
+        if (run->setup->options->is_local && drain_phase_is_waiting(st->state) &&
+            st->ruling.cause != run->told_cause) {
+                run->told_cause = st->ruling.cause;
+                drain_status_line(st, line, sizeof(line));
+                tell(run, id, line);
+        }
         if (st->why == DRAIN_WHY_REFUSED && drain_phase_is_active(st->state))
                 on_say(id, "waiting: the brokers reject the admin token", userdata);
         else
@@ -470,13 +508,15 @@ static void on_signal(int signo, void *userdata)
         struct run *run = userdata;
 
         (void)signo;
-        if (run->record->roll.state != ROLL_GOING) {
+        if (run->is_interrupted) {
                 run->left = true;
                 loop_stop(run->loop);
                 return;
         }
+        /* A roll that is ending for another reason still has to undo its drain. */
+        run->is_interrupted = true;
         roll_end(&run->record->roll, ROLL_INTERRUPTED, ROLL_UNKNOWN, clock_mono_ms());
-        run->told_trouble = ROLL_INTERRUPTED;
+        run->told_trouble = run->record->roll.trouble;
         tell(run, ROLL_UNKNOWN,
              "interrupted: starting the stopped brokers and stopping no others; interrupt again to exit "
              "immediately");

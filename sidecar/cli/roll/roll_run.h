@@ -7,6 +7,8 @@
 #include "cli/roll/roll_show.h"
 #include "drain/sidecar_config.h"
 
+#define PROBE_TOPIC "__stepdown-probe"
+
 struct roll_setup {
         const struct roll_options *options;
         const struct sidecar_config *config;
@@ -14,6 +16,7 @@ struct roll_setup {
         struct roll_show *show;
 };
 
+struct roll_options roll_default_options(void);
 /* The exit status. */
 int roll_run(const struct roll_setup *s);
 /* Only one process works on a state file. A descriptor that holds it, or -errno: -EWOULDBLOCK. */

@@ -154,7 +154,7 @@ class Reference(ToolCase):
 
     def test_completion_knows_actions_files_and_values(self):
         path = self.file("completion.bash", self.run_tool("completion", "bash").out)
-        for words, expected in ((("stepdown", "re"), {"reassign", "rebalance", "recover-metadata"}),
+        for words, expected in ((("stepdown", "re"), {"reassign", "rebalance", "recover-metadata", "restart"}),
                                 (("stepdown", "topics", ""), {"list", "describe", "create", "delete"}),
                                 (("stepdown", "shutdown-broker", "--num"), {"--num-retries"}),
                                 (("stepdown", "topics", "list", "--topic", ""), set()),

@@ -1,0 +1,68 @@
+"""`stepdown restart` on real brokers. A script stands in for systemctl; tests/systemd/test_roll.py has the real one."""
+
+import os
+import signal
+import subprocess
+import unittest
+
+import cluster as c
+from harness import DrainCase
+
+
+class Restart(DrainCase):
+    sidecars = False
+
+    def setUp(self):
+        super().setUp()
+        self.topic = self._testMethodName
+        self.create(self.topic, [[1, 2, 3], [2, 3, 1], [3, 1, 2]], 2)
+
+    def create(self, topic, replicas, min_isr):
+        self.place(topic, replicas, min_isr=min_isr)
+        self.addCleanup(self.cluster.client, "topics", "delete", topic, "--bootstrap", self.cluster.bootstrap)
+        self.cluster.wait_in_sync()
+
+    def begin(self, broker, *args):
+        folder = self.cluster[broker].dir
+        systemctl = folder / "bin" / "systemctl"
+        systemctl.parent.mkdir(exist_ok=True)
+        systemctl.write_text(f'#!/bin/sh\nexec {c.SUPPORT}/service --dir {self.cluster.dir} "$1" {broker}\n')
+        systemctl.chmod(0o755)
+        process = self.enterContext(subprocess.Popen(
+            [self.cluster.build / "sidecar/cli/stepdown", "restart", "--config", folder / "sidecar.yaml", *args],
+            env=os.environ | {"PATH": f"{systemctl.parent}:{os.environ['PATH']}"}, stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+        self.addCleanup(process.kill)
+        return process
+
+    def assert_exits(self, process, status):
+        output = process.communicate(timeout=180)[0]
+        self.assertEqual(process.returncode, status, output)
+        return output
+
+    def test_concurrent_restarts_take_turns(self):
+        before = [b.pid() for b in self.cluster.brokers]
+        for process in [self.begin(b.id) for b in self.cluster.brokers]:
+            self.assertIn("in sync", self.assert_exits(process, 0))
+        self.assertFalse(set(before) & {b.pid() for b in self.cluster.brokers})
+
+    def test_the_deadline_and_ctrl_c_leave_the_broker_running(self):
+        before = self.cluster[1].pid()
+        self.cluster[3].stop()
+        self.addCleanup(self.cluster[3].start)
+        self.assert_exits(self.begin(1, "--deadline", "5s"), 75)
+        waiting = self.begin(1)
+        self.assertTrue(any("Waiting" in line for line in waiting.stdout))
+        waiting.send_signal(signal.SIGINT)
+        self.assert_exits(waiting, 75)
+        self.assertEqual((self.cluster[1].pid(), self.drain_status(1)["state"]), (before, "none"))
+
+    def test_a_restart_that_takes_a_partition_offline_says_so(self):
+        self.create("single", [[2]], 1)
+        before = self.cluster[2].pid()
+        self.assertIn("single replica", self.assert_exits(self.begin(2), 80))
+        self.assertNotEqual(self.cluster[2].pid(), before)
+
+
+if __name__ == "__main__":
+    unittest.main()
