@@ -150,6 +150,11 @@ class Parts:
         return table(("Gap", "Message", "Notes"),
                      (self._row(code(strings(name)), prose(strings(text)[0])) for name, _, text in rows))
 
+    def callers(self) -> str:
+        rows = c_source.table("sidecar/stop/plan_core.c", "BY").values()
+        return table(("Kind of stop", "If it stays unsafe"),
+                     (["".join(strings(cell)) for cell in row[3:]] for row in rows if len(row) > 3))
+
     def exits(self) -> str:
         rows = sorted(c_source.table("broker/stop/exits_core.c", "EXIT").values())
         return table(("Exit", "Message", "Evidence, and its confirmation"),
