@@ -42,7 +42,6 @@ static const struct scope {
         {"gate.id.*", sidecar_is_gate, GATE_ONLY},
         {"gate.mode", sidecar_is_gate, GATE_ONLY},
         {"gate.deletions", sidecar_is_gate, GATE_ONLY},
-        {"gate.failure.policy", sidecar_is_gate, GATE_ONLY},
         {"gate.token.file", sidecar_is_gate, GATE_ONLY},
         {"gate.probe.pod", sidecar_is_gate, GATE_ONLY},
         {"gate.pod.pattern", sidecar_is_gate, GATE_ONLY},

@@ -44,7 +44,7 @@ class UnusedKeys(unittest.TestCase):
 
     def test_the_stand_alone_gates_keys_warn_in_a_sidecar(self) -> None:
         keys = documented_as("Stand-alone gate:")
-        self.assertIn("gate.failure.policy", keys)
+        self.assertIn("gate.mode", keys)
         self.assertCountEqual(warnings("kafka", *keys.values()), keys)
 
 

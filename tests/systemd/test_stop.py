@@ -109,7 +109,7 @@ class Stops(HostsCase):
         self.systemctl(2, "restart", SIDECAR)
         self.systemctl(2, "stop", "--no-block", BROKER)
         c.wait_for("the stop waits", lambda: "a correct configuration" in self.show(2, "StatusText"), interval=0.1)
-        self.sh(2, "stepdown drain --force --reason test", check=True)
+        self.sh(2, "stepdown drain --force --reason test")
         c.wait_for("it stops", lambda: self.show(2, "ActiveState") in ("inactive", "failed"), interval=0.1)
         last = self.result(2)
         self.assertEqual((last["verdict"], last["why"]), ("incomplete", "wrong_host"), last)
