@@ -558,7 +558,7 @@ class Sandbox(OneHost):
         self.sh("systemctl daemon-reload; systemctl stop kafka")
         c.wait_for("the sidecar reports it", lambda: "no hook left a record" in self.sh(f"cat {report}", None))
 
-    def test_a_hook_that_cannot_read_its_configuration_raises_the_alert(self):
+    def test_a_hook_that_cannot_read_its_configuration_waits_until_it_is_forced(self):
         self.start()
         self.protect("--set http.listener=127.0.0.1:9645")
         scrape = "import urllib.request as u; print(u.urlopen('http://127.0.0.1:9645/metrics').read().decode())"
@@ -567,7 +567,10 @@ class Sandbox(OneHost):
             return self.sh(f'python3 -c "{scrape}" 2>&1 | sed -n "s/^stepdown_unprotected_stop_time_seconds //p"')
 
         self.assertEqual(c.wait_for("the sidecar serves metrics", alert_time), "0")
-        self.sh("echo 'drain.deadline: soon' >>/etc/stepdown/sidecar.yaml; systemctl stop kafka")
+        self.sh("echo 'drain.deadline: soon' >>/etc/stepdown/sidecar.yaml")
+        self.begin_stop()
+        c.wait_for("the stop blocks", lambda: "deadline.policy is block" in self.sh("stepdown drain --status", None))
+        self.sh("stepdown drain --force --reason test", None)
         c.wait_for("the sidecar reports the stop", lambda: alert_time() != "0")
 
     def test_a_crash_on_a_full_disk_is_no_unprotected_stop(self):

@@ -466,11 +466,14 @@ static int open_target(const char *verb, const struct options *o, struct target 
         return r;
 }
 
-static bool has_sidecar(const struct options *o, const struct sidecar_config *config)
+/* Guessed settings must not make an operator's command act on another broker, so only a sidecar may serve it.
+ */
+static bool can_use_salvage(const struct options *o, const struct sidecar_config *config)
 {
         cleanup_with(closep) int fd = json_connect(o->socket ?: config->control_socket);
 
-        return fd >= 0;
+        /* Unless a stop waits, the invalid configuration is what the operator needs to know. */
+        return fd >= 0 && (o->force || force_line_is_open(o->line_key));
 }
 
 /* Returns whether nothing is left to do, because only the hook could be reached. */
@@ -545,8 +548,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         o.line_key = force_line_key(target_file(&o.target, TARGET_HOOK), &t.config);
         if (force_hook(&o, &t))
                 return CLI_OK;
-        /* Guessed settings must not make an operator's command act on another broker. */
-        if (t.config.is_salvaged && !is_hook(&o) && !has_sidecar(&o, &t.config))
+        if (t.config.is_salvaged && !is_hook(&o) && !can_use_salvage(&o, &t.config))
                 return CLI_USAGE;
         if (writes_record(&o))
                 stop_record_enter(o.result_file ?: t.config.result_file);
