@@ -244,6 +244,14 @@ static void count_stop(const struct member *m, bool is_protected, enum harm harm
         fleet.counts[m->hung ? COUNT_HUNG : COUNT_DEAD] += !m->node->up;
 }
 
+static bool has_only_replica(const struct member *m)
+{
+        fake_for_each_partition (p, fleet.state)
+                if (p->n_replicas == 1 && fake_hosts(p, m->id))
+                        return true;
+        return false;
+}
+
 void judge_stop(struct member *m, enum drain_phase verdict, bool is_protected)
 {
         bool had_turn = verdict == DRAIN_DRAINED || verdict == DRAIN_CLEARED;
@@ -267,7 +275,7 @@ void judge_stop(struct member *m, enum drain_phase verdict, bool is_protected)
                 check_expiry(m);
         judge.orderly &= had_turn;
         if (judge.orderly) {
-                expect(m, is_protected || harm != HARM_NONE || fleet.max_holders > 1,
+                expect(m, is_protected || harm != HARM_NONE || has_only_replica(m) || fleet.max_holders > 1,
                        "a harmless stop in its turn is reported as unprotected");
                 expect(m, harm != HARM_AVOIDABLE, "stops that take turns cost availability");
                 check_turn(m);

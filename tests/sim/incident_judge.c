@@ -161,6 +161,14 @@ static void check_exit(int32_t id, enum wait_exit exit)
         expect(id, !stays(id) || !has_absentee(id), "a serving node takes an exit while another is away");
 }
 
+static bool has_only_replica(int32_t id)
+{
+        fake_for_each_partition (p, &cluster.now)
+                if (p->n_replicas == 1 && p->order[0] == id)
+                        return true;
+        return false;
+}
+
 void judge_stop(int32_t id, const struct departure *d)
 {
         const struct host *h = &world.hosts[id];
@@ -173,10 +181,14 @@ void judge_stop(int32_t id, const struct departure *d)
         expect(id, incident.fault != FAULT_WRONG_PASSWORD, "a wrong password lets a stop through");
         expect(id, !is_protected || is_harmless(id), "a protected stop costs availability");
         for_each_data_partition (p)
+                if (p->n_replicas == 1 && p->leader == id && !serves_nobody)
+                        expect(id, !is_protected, "a protected stop takes a single replica offline");
+        for_each_data_partition (p)
                 if (p->n_replicas == 1 && p->leader == id && incident.single == SINGLE_WAIT && !serves_nobody)
                         expect(id, false, "a stop does not wait for a second replica");
         if (incident.fault == FAULT_RETIRED && cluster.may_reassign)
-                expect(id, is_protected, "the slot stays on retired brokers");
+                expect(id, is_protected || (d->gap == GAP_SINGLE_REPLICA && has_only_replica(id)),
+                       "the slot stays on retired brokers");
         if (!is_harmless(id) && !serves_nobody)
                 expect(id, !waiting_would_help(id), "waiting would have avoided an outage");
         /* Exception: while no broker accepts a connection, nobody can read the topics' settings. */
