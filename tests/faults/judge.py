@@ -161,7 +161,9 @@ def during(spans: Iterable[Span], began: float, ended: float) -> list[Span]:
 
 
 def claims_protection(record: dict[str, Any]) -> bool:
-    return record.get("unprotected", "no record") is None
+    """Every other gap outranks that of a single replica, so a stop with that one claims to protect all the rest."""
+    has_failed = record.get("verdict") in ("incomplete", "no-controller", "skipped", "aborted", "lost")
+    return record.get("unprotected", "no record") is None or (record.get("gap") == "single_replica" and not has_failed)
 
 
 def names(partitions: Collection[Partition]) -> str:
