@@ -135,8 +135,9 @@ static void examine_followers(struct health_monitor *m, struct health_peers *ret
                 health_peers_add(ret_slow, b->id);
                 if (!health_peers_contain(&m->status.slow_followers, b->id))
                         slog_warning("follower-limits-producers",
-                                     "a follower is much slower than the others, and holds producers back; "
-                                     "it will leave the ISR if the minimum allows; repair its link or disk",
+                                     "a slow follower holds producers back, and will leave the ISR if the "
+                                     "minimum allows; "
+                                     "check its link and its disk",
                                      SL_INT("follower", b->id));
         }
 }

@@ -432,14 +432,8 @@ bool leader_is_outpaced(const struct leader *l, const struct leader_replica *r)
         /* Without another follower, only its own past can show that it is slow and the producers are not a
          * flood. */
         if (leader_isr_size(l) - r->in_isr == 1)
-                return r->link->has_fallen || r->link->speed < LEAST_SPEED;
+                return r->link->speed < MAX(r->link->demand / 3 * 2, (int64_t)LEAST_SPEED);
         return count_faster(l, r) > 0;
-}
-
-/* Producers that merely wait for their responses may have all the throughput that they want. */
-static bool holds_back(const struct link *k, enum pressure pressure)
-{
-        return pressure == PRESSURE_QUEUE || (pressure == PRESSURE_WAITS && k->has_fallen);
 }
 
 /* The write window lets any follower keep pace, by holding the producers to its speed. Failing writes are an
@@ -448,10 +442,11 @@ static void judge_speed(struct leader *l, struct leader_replica *r, const struct
                         struct leader_effects *ret)
 {
         /* Once it has left the ISR it holds nobody back, but the operator still needs to know why it left. */
-        bool matters = r->link && (r->in_isr ? r->leo < l->leo && holds_back(r->link, f->pressure)
-                                             : r->link->slow_ms > 0);
+        bool was_slow = !r->in_isr && r->link && r->link->slow_ms > 0;
+        /* Producers that merely wait for their responses may have all the throughput that they want. */
+        bool holds_back = r->in_isr && r->leo < l->leo && f->pressure == PRESSURE_QUEUE;
 
-        if (!matters || !leader_is_outpaced(l, r))
+        if (!(holds_back || was_slow) || !leader_is_outpaced(l, r))
                 return;
         r->link->was_outpaced = true;
         /* Below the minimum every write would fail, and with another slow follower none would gain. */

@@ -7,9 +7,8 @@
 #define LEAST_BUSY_DIVISOR 10
 /* With turns that take four round trips, the link is idle for only a fifth of the time. */
 #define ROUND_TRIPS_PER_TURN 4
-#define DEMAND_FADES_US      3.6e9             /* to a third */
-#define MOVE_PAUSE_US        INT64_C(10000000) /* between two of its responses, at most */
-#define NEAR_US              2000              /* less is the noise of a busy host */
+#define DEMAND_FADES_US      3.6e9 /* to a third */
+#define NEAR_US              2000  /* less is the noise of a busy host */
 
 struct link *links_get(struct links *all, int32_t follower_id)
 {
@@ -55,9 +54,8 @@ static void end_period(struct link *k, struct link_limits limits, int64_t now_us
         k->demand = (int64_t)((double)k->demand * MAX(1 - (double)length_us / DEMAND_FADES_US, 0.0));
         /* A flood fills any link, and says nothing about what the applications need. */
         if (!k->is_full)
-                k->demand =
-                        MAX(k->demand, (int64_t)((double)k->period.timed_bytes * 1e6 / (double)length_us));
-        k->has_fallen = k->speed < k->demand / 3 * 2 && now_us >= k->moves_until_us;
+                k->demand = MAX((int64_t)k->demand,
+                                (int64_t)((double)k->period.timed_bytes * 1e6 / (double)length_us));
         k->turn_bytes = turn_bytes(k, limits.response_bytes);
         /* One noisy period must neither condemn a follower nor start the wait for a slow one again. */
         if (atomic_exchange(&k->was_outpaced, false) && k->is_full)
@@ -89,8 +87,6 @@ void link_on_fetch(struct link *k, const struct link_response *previous, struct 
 
         assert(previous->bytes >= 0 && previous->busy_before_us <= k->busy_us);
         k->period.bytes += previous->bytes;
-        if (previous->may_be_throttled)
-                k->moves_until_us = now_us + MOVE_PAUSE_US;
         if (took_us > 0) {
                 int64_t busy_us = MAX(took_us - k->round_trip_us, took_us / LEAST_BUSY_DIVISOR);
 

@@ -23,13 +23,11 @@ struct link {
 
         /* As of the last period. */
         _Atomic int64_t speed;   /* 0: it has not been sent any records yet */
-        _Atomic bool has_fallen; /* its speed is below two thirds of the demand, and no move explains that */
+        _Atomic int64_t demand;  /* the most bytes per second that it has lately copied with time to spare */
         _Atomic bool is_full;    /* it was busy nearly all the time */
         _Atomic int64_t slow_ms; /* rises while it is full and outpaced, and falls twice as fast otherwise */
         _Atomic int32_t turn_bytes; /* what a response must carry to make up for the distance */
 
-        int64_t demand;         /* the most bytes per second that it has lately copied with time to spare */
-        int64_t moves_until_us; /* a reassignment has used the link shortly before this */
         struct {
                 int64_t began_us, busy_before_us, bytes, timed_bytes;
                 int64_t longest_us,

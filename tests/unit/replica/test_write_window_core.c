@@ -278,37 +278,23 @@ static void a_sole_follower_leaves_only_if_it_is_very_slow_or_has_slowed_down(vo
         }
 }
 
-static void without_a_queue_a_slow_follower_leaves_only_if_the_writes_have_fallen(void **state)
+static void with_few_requests_in_flight_only_old_records_show_that_a_follower_holds_them_back(void **state)
 {
-        static const struct {
-                enum pressure pressure;
-                int64_t demand;
-                bool shares_with_move, leaves;
-        } cases[] = {{PRESSURE_NONE, 1000000, false, false},
-                     {PRESSURE_WAITS, 100000, false, false},
-                     {PRESSURE_WAITS, 1000000, true, false},
-                     {PRESSURE_WAITS, 1000000, false, true}};
+        static const int64_t now_real_ms = 1000000, timestamps_ms[] = {-1, 1100000, 999000, 990000};
 
         (void)state;
-        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-                struct link *k;
-
+        for (size_t i = 0; i < ARRAY_SIZE(timestamps_ms); i++) {
                 assert_int_equal(lead(3, 0), 0);
-                k = links_get(&links, 3);
-                k->demand = cases[i].demand;
                 for (; now_ms < 4 * LAG_MAX_MS && !proposes(); now_ms += FETCH_MS) {
-                        write_window_on_pressure(&w, cases[i].pressure, now_ms);
+                        write_window_on_pressure(
+                                &w, pressure_of_waiting_producer(timestamps_ms[i], now_real_ms), now_ms);
                         if (l.leo - l.hw < 20)
                                 append(10, BATCH);
-                        if (cases[i].shares_with_move)
-                                link_on_fetch(k,
-                                              &(struct link_response){.bytes = 1, .may_be_throttled = true},
-                                              (struct link_limits){.lag_max_ms = LAG_MAX_MS}, now_ms * 1000);
                         copy_every(2, FETCH_MS);
                         copy_every(3, 1000);
                 }
-                assert_int_equal(proposes(), cases[i].leaves);
-                assert_int_equal(is_reported(3), cases[i].leaves);
+                assert_int_equal(proposes(), timestamps_ms[i] == 990000);
+                assert_int_equal(is_reported(3), proposes());
         }
 }
 
@@ -517,7 +503,8 @@ int main(void)
                 cmocka_unit_test(a_slow_follower_is_reported_and_then_leaves_the_isr),
                 cmocka_unit_test(a_follower_that_has_left_as_slow_neither_rejoins_nor_holds_the_producers),
                 cmocka_unit_test(a_sole_follower_leaves_only_if_it_is_very_slow_or_has_slowed_down),
-                cmocka_unit_test(without_a_queue_a_slow_follower_leaves_only_if_the_writes_have_fallen),
+                cmocka_unit_test(
+                        with_few_requests_in_flight_only_old_records_show_that_a_follower_holds_them_back),
                 cmocka_unit_test(a_follower_that_has_stopped_outpaces_no_other),
                 cmocka_unit_test(producers_make_no_way_for_a_replica_that_is_being_added),
                 cmocka_unit_test(a_follower_that_has_resumed_its_session_is_not_absent),
