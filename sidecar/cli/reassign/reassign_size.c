@@ -164,17 +164,26 @@ static bool is_new_volume(const struct describe_log_dirs_response *res, int32_t 
         return res->results.items[at].usable_bytes >= 0;
 }
 
-/* A broker gives each new replica to the directory with the fewest, whatever its free space. So it has room
- * only until the first volume is full. @res lists all its replicas. */
+static int by_size_descending(const void *a, const void *b)
+{
+        int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+
+        return (x < y) - (x > y);
+}
+
+/* A broker gives each new replica to the directory with the fewest, whatever its free space, and in any
+ * order. So it has room only until a volume that gets the largest ones is full. @res lists all its replicas.
+ */
 static int limit_to_first_full_volume(struct sizing *s, struct reassign_load *load,
                                       const struct describe_log_dirs_response *res)
 {
         struct {
                 int64_t has, gets;
         } *dirs = arena_alloc(&s->c->arena, (size_t)res->results.n + 1, sizeof(*dirs));
-        int64_t n_new = 0;
+        int64_t *sums = arena_alloc(&s->c->arena, s->wanted->n + 1, sizeof(*sums));
+        size_t n_new = 0;
 
-        if (!dirs)
+        if (!dirs || !sums)
                 return -ENOMEM;
         for (int32_t i = 0; i < res->results.n; i++) {
                 dirs[i].has = res->results.items[i].usable_bytes < 0 ? INT32_MAX : 0; /* it has failed */
@@ -191,16 +200,21 @@ static int limit_to_first_full_volume(struct sizing *s, struct reassign_load *lo
                         if (dirs[i].has + dirs[i].gets < dirs[fewest].has + dirs[fewest].gets)
                                 fewest = i;
                 dirs[fewest].gets++;
-                n_new++;
+                sums[n_new++] = MAX(s->bytes[at], INT64_C(0));
         }
+        qsort(sums, n_new, sizeof(*sums), by_size_descending);
+        for (size_t i = 1; i < n_new; i++)
+                sums[i] += sums[i - 1];
         for (int32_t i = 0; i < res->results.n; i++) {
                 int64_t gets = 0;
 
                 for (int32_t k = 0; k < res->results.n; k++)
                         gets += is_same_volume(res, i, k) ? dirs[k].gets : 0;
-                if (gets > 0 && res->results.items[i].usable_bytes >= 0)
+                if (gets > 0 && sums[gets - 1] > 0 && res->results.items[i].usable_bytes >= 0)
                         load->free_bytes =
-                                MIN(load->free_bytes, res->results.items[i].usable_bytes / gets * n_new);
+                                (int64_t)MIN((double)load->free_bytes,
+                                             (double)res->results.items[i].usable_bytes /
+                                                     (double)sums[gets - 1] * (double)sums[n_new - 1]);
         }
         return 0;
 }
@@ -214,25 +228,38 @@ static void take_answer(struct sizing *s, struct reassign_load *load,
                 if (!is_new_volume(res, i))
                         continue;
                 load->free_bytes = MAX(load->free_bytes, INT64_C(0)) + res->results.items[i].usable_bytes;
+                load->n_volumes++;
                 load->total_bytes += res->results.items[i].total_bytes;
         }
 }
 
-static int ask_one(struct sizing *s, const struct metadata_response_broker *b, struct reassign_load *load,
-                   const struct describe_log_dirs_request *req)
+/* The second pass needs the sizes from the first. */
+static int ask_pass(struct sizing *s, const struct describe_log_dirs_request *req, bool is_second)
 {
-        const struct wire_api *api = wire_api_find(KEY_DESCRIBE_LOG_DIRS);
-        const struct describe_log_dirs_request everything = {.topics.n = -1};
-        void *response;
-        int r = kafka_admin_ask_broker(&s->c->kafka, b, api, MAX_VERSION, req, &response);
+        struct kafka_admin *k = &s->c->kafka;
 
-        if (r != 0)
-                return r;
-        take_answer(s, load, response);
-        if (((const struct describe_log_dirs_response *)response)->results.n < 2)
-                return 0;
-        r = kafka_admin_ask_broker(&s->c->kafka, b, api, MAX_VERSION, &everything, &response);
-        return r ?: limit_to_first_full_volume(s, load, response);
+        for (int32_t i = 0; i < s->m->brokers.n; i++) {
+                const struct metadata_response_broker *b = &s->m->brokers.items[i];
+                struct reassign_load *load = load_of(s, b->node_id);
+                void *response;
+                int r;
+
+                if (!load || (is_second && load->n_volumes < 2))
+                        continue;
+                r = kafka_admin_ask_broker(k, b, wire_api_find(KEY_DESCRIBE_LOG_DIRS), MAX_VERSION, req,
+                                           &response);
+                if (r == 0 && is_second)
+                        r = limit_to_first_full_volume(s, load, response);
+                else if (r == 0)
+                        take_answer(s, load, response);
+                if (r == -ENOMEM)
+                        return r;
+                if (r == 0)
+                        continue;
+                load->free_bytes = -1;
+                (void)snprintf(s->out->why, sizeof(s->out->why), "%.390s", k->error);
+        }
+        return 0;
 }
 
 static int ask_all(struct sizing *s)
@@ -243,15 +270,10 @@ static int ask_all(struct sizing *s)
         int r = fill_request(s, &req);
 
         k->timeout_ms = MIN(timeout_ms, (int64_t)WAIT_MS);
-        for (int32_t i = 0; r == 0 && i < s->m->brokers.n; i++) {
-                const struct metadata_response_broker *b = &s->m->brokers.items[i];
-                struct reassign_load *load = load_of(s, b->node_id);
-
-                r = load ? ask_one(s, b, load, &req) : 0;
-                if (r != 0 && r != -ENOMEM)
-                        (void)snprintf(s->out->why, sizeof(s->out->why), "%.390s", k->error);
-                r = r == -ENOMEM ? r : 0;
-        }
+        if (r == 0)
+                r = ask_pass(s, &req, false);
+        if (r == 0)
+                r = ask_pass(s, &(struct describe_log_dirs_request){.topics.n = -1}, true);
         k->timeout_ms = timeout_ms;
         return r;
 }

@@ -13,6 +13,7 @@ struct reassign_load {
         int64_t in_bytes, out_bytes;
         int64_t free_bytes, total_bytes; /* on all of its volumes; free_bytes -1: not known */
         bool receives;                   /* a replica that no running move gives it yet */
+        int32_t n_volumes;
 };
 
 struct reassign_size {
