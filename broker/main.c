@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 
 #include "base/cgroup_limit.h"
 #include "base/process_metrics.h"
@@ -194,6 +195,7 @@ int main(int argc, char **argv)
         slog_init("stepdown-broker");
         no_memory_guard_json();
         raise_file_limit();
+        (void)umask(umask(S_IRWXO) | S_IRWXO); /* other users of the host must not read the records */
         config_environment_warn(&variables);
         r = broker_config_load(a.config, a.overrides, &c, &error);
         if (a.check)

@@ -236,9 +236,25 @@ bool session_begin(struct api *a, struct net_request *net)
         return false;
 }
 
+static bool is_deleted(struct api_session *s)
+{
+        struct security_store *store = s->users.userdata;
+        uint32_t version =
+                store && (SASL_SCRAM_BITS & 1U << s->mechanism) ? security_store_users_version(store) : 0;
+        struct scram_credential credential;
+
+        if (version == s->users_version)
+                return false;
+        if (!security_store_find_scram(store, s->identity.principal.data + strlen("User:"), s->mechanism,
+                                       &credential))
+                return true;
+        s->users_version = version;
+        return false;
+}
+
 const char *session_objection(const struct net_request *net, int16_t key)
 {
-        const struct api_session *s = *net->session;
+        struct api_session *s = *net->session;
 
         if (key == KEY_API_VERSIONS || key == KEY_SASL_HANDSHAKE || key == KEY_SASL_AUTHENTICATE)
                 return NULL;
@@ -248,6 +264,9 @@ const char *session_objection(const struct net_request *net, int16_t key)
         if (s->expires_ms > 0 && net->received_us / 1000 >= s->expires_ms)
                 return "the client did not re-authenticate within connections.max.reauth.ms, or before its "
                        "token expired; closing the connection";
+        /* Its ACLs may remain, and a consumer keeps its connection for good. */
+        if (is_deleted(s))
+                return "the user's SCRAM credential was deleted; closing the connection";
         return NULL;
 }
 

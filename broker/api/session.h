@@ -18,6 +18,7 @@ struct api_session {
         struct sasl_users users;
         struct sasl_exchange *exchange; /* of PLAIN and SCRAM */
         const char *problem;            /* why the login has failed */
+        uint32_t users_version;         /* under which its SCRAM user was last found */
         int64_t expires_ms;             /* 0: never */
         _Atomic bool fetch_metered;     /* a quota has applied to one of its fetches */
         atomic_bool paused_silent;      /* a quota has paused a Produce with acks=0 */

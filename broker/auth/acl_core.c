@@ -2,6 +2,8 @@
 
 #include <errno.h>
 
+#include "auth/acl_host.h"
+
 const char *const acl_resource_names[] = {
         "Unknown", "Any", "Topic", "Group", "Cluster", "TransactionalId", "DelegationToken", "User", NULL};
 const char *const acl_pattern_names[] = {"Unknown", "Any", "Match", "Literal", "Prefixed", NULL};
@@ -31,6 +33,22 @@ static bool is_text(struct wire_str s)
         return s.len > 0 && s.len <= ACL_NAME_MAX_BYTES;
 }
 
+/* ZooKeeper rejects U+007F to U+009F, U+E000 to U+F8FF, and everything from U+FFF0 on. These are their first
+ * bytes in UTF-8. */
+static bool fits_znode_path(struct wire_str s)
+{
+        const unsigned char *p = (const unsigned char *)s.data;
+
+        for (int32_t i = 0; i < s.len; i++) {
+                int second = i + 1 < s.len ? p[i + 1] : 0, third = i + 2 < s.len ? p[i + 2] : 0;
+
+                if (p[i] == 0x7f || (p[i] == 0xc2 && second <= 0x9f) || p[i] == 0xee || p[i] >= 0xf0 ||
+                    (p[i] == 0xef && (second <= 0xa3 || (second == 0xbf && third >= 0xb0))))
+                        return false;
+        }
+        return true;
+}
+
 bool acl_filter_is_valid(const struct acl *f)
 {
         return f->resource_type >= ACL_ANY && f->resource_type < N_ACL_RESOURCES &&
@@ -51,6 +69,12 @@ const char *acl_problem(const struct acl *a)
             wire_str_equal(a->resource_name, ".") || wire_str_equal(a->resource_name, ".."))
                 return "ZooKeeper cannot store a resource name that is '.' or '..' or contains '/'; use a "
                        "prefixed ACL";
+        if (!fits_znode_path(a->resource_name))
+                return "ZooKeeper cannot store a resource name with a control or private-use character, or "
+                       "one "
+                       "beyond U+FFEF such as an emoji; use a prefixed ACL";
+        if (acl_host_problem(a->host))
+                return acl_host_problem(a->host);
         if (a->resource_type == ACL_CLUSTER && !wire_str_equal(a->resource_name, ACL_CLUSTER_NAME))
                 return "the cluster resource must be named " ACL_CLUSTER_NAME;
         return memchr(a->principal.data, ':', (size_t)a->principal.len) ? NULL
@@ -146,8 +170,7 @@ static void collect(const struct map *lists, struct wire_str name, const struct 
                 int32_t *bits = a->permission_type == ACL_ALLOW ? &r->allowed : &r->denied;
 
                 r->covered = true;
-                if (applies_to(a, who) &&
-                    (wire_str_equal(a->host, "*") || wire_str_equal(a->host, who->host)))
+                if (applies_to(a, who) && acl_host_matches(a->host, who->host))
                         *bits |= a->operation == ACL_ALL ? ACL_EVERYTHING : ACL_BIT(a->operation);
         }
 }

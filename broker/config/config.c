@@ -178,7 +178,8 @@ static const struct config_row rows[] = {
          100, DAY_MS, .help = "Time limit for a TLS handshake, and again for SASL authentication."},
         {"authorizer.class.name", CONFIG_STRING, AT(authorizer), "",
          .help = "AclAuthorizer or StandardAuthorizer, with or without Kafka's package name, enforces ACLs; "
-                 "empty: allow everything."},
+                 "empty: allow everything. A broker without the key does not start if the cluster has an "
+                 "authorizer."},
         {"super.users", CONFIG_STRING, AT(super_users), "",
          .help = "Semicolon-separated principals that ACLs do not restrict. Include the brokers."},
         {"allow.everyone.if.no.acl.found", CONFIG_BOOL, AT(allow_if_no_acl), "false",
@@ -187,7 +188,7 @@ static const struct config_row rows[] = {
          .help = "File with USER:PASSWORD for ZooKeeper's digest authentication, the same on all brokers."},
         {"zookeeper.set.acl", CONFIG_BOOL, AT(zookeeper_set_acl), "false",
          .help = "Create znodes that only this ZooKeeper user can change, and credentials that only it can "
-                 "read."},
+                 "read. Without this key, it is on whenever zookeeper.digest.file is set."},
 
         {"num.partitions", CONFIG_INT32, AT(num_partitions), "1", 1, 100000,
          .help = "Default partition count for new topics."},

@@ -8,11 +8,13 @@
 
 #include "base/properties.h"
 
-#define TEXT_SIZE 256
-#define RETENTION "log.retention.ms"
+#define TEXT_SIZE  256
+#define AUTHORIZER "authorizer.class.name"
+#define RETENTION  "log.retention.ms"
 
 /* Of a retention or a number of copies, a higher value keeps more, and a negative one keeps all. */
 static const char *const keys[] = {
+        AUTHORIZER,
         "default.replication.factor",
         "delete.topic.enable",
         "log.cleaner.delete.retention.ms",
@@ -84,9 +86,16 @@ const char *remembered_value(const struct broker_config *file, const struct znod
                              const char *key)
 {
         /* A later release may remember more keys than this one can apply. */
-        if (!find_key(wire_str(key)) || is_explicit(file, stored, key))
+        if (!find_key(wire_str(key)) || strcmp(key, AUTHORIZER) == 0 || is_explicit(file, stored, key))
                 return NULL;
         return znode_config_get(stored, key);
+}
+
+bool remembered_lacks_authorizer(const struct broker_config *file, const struct znode_config *stored)
+{
+        const char *kept = znode_config_get(stored, AUTHORIZER);
+
+        return kept && kept[0] != '\0' && !is_explicit(file, stored, AUTHORIZER);
 }
 
 int64_t remembered_number(const struct broker_config *file, const struct znode_config *stored,

@@ -17,6 +17,8 @@ const char *remembered_value(const struct broker_config *file, const struct znod
 /* The same for a key whose values are whole numbers, with the file's value or default in place of NULL. */
 int64_t remembered_number(const struct broker_config *file, const struct znode_config *stored,
                           const char *key);
+/* The authorizer is never applied in place of the file's, because it needs the file's super.users. */
+bool remembered_lacks_authorizer(const struct broker_config *file, const struct znode_config *stored);
 
 /* Puts the file's explicit values into @stored, over existing ones only if @replaces. Returns how many it has
  * changed, or -ENOMEM. */

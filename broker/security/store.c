@@ -25,7 +25,7 @@ struct security_store {
         uint64_t acls_loaded, clients_loaded; /* versions of the mirror */
         size_t n_unenforced[N_QUOTA_KINDS];   /* as last logged */
         _Atomic bool running, ready, has_quotas;
-        _Atomic uint32_t acl_version;
+        _Atomic uint32_t acl_version, users_version;
         pthread_rwlock_t lock; /* the members below */
         struct acl_set acls;
         json_t *users;
@@ -74,6 +74,7 @@ static int reload_users(struct security_store *s)
                 return r;
         pthread_rwlock_wrlock(&s->lock);
         s->users = TAKE_PTR(fresh);
+        s->users_version++;
         pthread_rwlock_unlock(&s->lock);
         json_decref(old);
         return 0;
@@ -300,6 +301,11 @@ bool security_store_is_ready(struct security_store *s)
 uint32_t security_store_acl_version(struct security_store *s)
 {
         return s->acl_version;
+}
+
+uint32_t security_store_users_version(struct security_store *s)
+{
+        return s->users_version;
 }
 
 int32_t security_store_allowed(struct security_store *s, const struct acl_identity *who,

@@ -127,6 +127,16 @@ static bool on_defaults(const struct settings_view *v, void *userdata)
 
         if (s->state >= SERVER_STOPPING)
                 return false;
+        /* Only when it first learns of the cluster: while ACLs are rolled out, the others must keep running.
+         */
+        if (!s->has_remembered && remembered_lacks_authorizer(s->config, &v->remembered.config)) {
+                server_fail(s,
+                            "the cluster enforces ACLs, but this broker's file lacks authorizer.class.name: "
+                            "copy that "
+                            "key and super.users from another broker, or set it to \"\" to allow everything",
+                            -EACCES);
+                return false;
+        }
         layered_defaults(v, s->config->broker_id, &dynamic);
         layered_remembered(s->config, &v->remembered.config, &dynamic);
         dynamic.retention_unknown |= !take_remembered(s, v);

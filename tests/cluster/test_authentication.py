@@ -77,6 +77,41 @@ class Logins(ClusterCase):
             self.cluster.must("users", "delete", user)
             self.assertIn("wrong user name or password", self.attempt(self.cluster.login(user, "SCRAM-SHA-256")))
 
+    def test_deleting_a_user_ends_its_open_connection_and_no_other(self):
+        def produce(text):
+            subprocess.run([self.cluster.build / "sidecar/cli/stepdown", "produce", "salaries", "--bootstrap",
+                            self.cluster.bootstrap, "--command-config", self.cluster.admin_config],
+                           input=text, text=True, capture_output=True, timeout=60, check=True)
+
+        def consumer_of(user):
+            self.cluster.set_user(user)
+            self.cluster.allow(user, "Read", "--topic", "salaries")
+            output, settings = self.dir / user, self.cluster.properties(self.cluster.login(user, "SCRAM-SHA-512"), user)
+            with output.open("w") as out:
+                process = subprocess.Popen([self.cluster.build / "sidecar/cli/stepdown", "consume", "salaries", "--follow",
+                                            "--bootstrap", self.cluster.bootstrap, "--command-config", settings],
+                                           stdout=out, stderr=subprocess.DEVNULL)
+            self.addCleanup(self.enterContext(process).kill)
+            c.wait_for("it reads", lambda: "before" in output.read_text())
+            return process, output
+
+        self.cluster.create_topic("salaries", 1, 1)
+        produce("before")
+        (leaver, _), (_, stayer_output) = consumer_of("leaver"), consumer_of("stayer")
+        self.cluster.must("users", "delete", "leaver")
+        self.assertNotEqual(leaver.wait(90), 0)
+        produce("after")
+        c.wait_for("the other still reads", lambda: "after" in stayer_output.read_text())
+        self.assertNotRegex(self.cluster[1].log, "authentication-failed.*stayer")
+
+    def test_other_users_of_the_host_cannot_read_the_records(self):
+        self.cluster.create_topic("private", 1, 1)
+        directory = self.cluster[1].dir / "data/private-0"
+        with Session(self.cluster.address("SASL_PLAINTEXT"), "admin") as admin:
+            c.wait_for("it has a record", lambda: admin.produce("private", batch())["error"] == 0)
+        for path in (directory, directory / f"{0:020}.log"):
+            self.assertEqual(path.stat().st_mode & 0o007, 0, path)
+
     def test_stores_from_keytool_and_openssl_work(self):
         cl = self.cluster
         cert, key = cl.ca.issue("stored")
@@ -194,7 +229,7 @@ class ZooKeeperAcls(ClusterCase):
         digest.write_text("stepdown:secret\r\n")
         broker.stop()
         reconfigure(broker, {"zookeeper.connect": connect, "log.dirs": str(self.dir / "safe"),
-                             "zookeeper.digest.file": str(digest), "zookeeper.set.acl": True})
+                             "zookeeper.digest.file": str(digest)})
         self.start_stopped()
         self.cluster.create_topic("t", 1, 1)
         add_user = ("users", "set", "bob", "--password-file", digest, "--zookeeper", connect)
@@ -213,7 +248,7 @@ class ZooKeeperAcls(ClusterCase):
             self.assertRaises(ZooKeeperError, zk.delete, "/safe/controller")
             self.assertRaises(ZooKeeperError, zk.get, "/safe/config/users/bob")
         broker.stop()
-        reconfigure(broker, {"zookeeper.digest.file": None, "zookeeper.set.acl": None})
+        reconfigure(broker, {"zookeeper.digest.file": None})
         broker.start(wait=False)
         self.assertNotEqual(broker.process.wait(90), 0)
         self.assertIn("set zookeeper.digest.file", broker.log)

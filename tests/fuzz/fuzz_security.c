@@ -2,6 +2,7 @@
  * notification, and as SASL tokens separated by newlines. */
 #include "fuzz.h"
 
+#include "auth/acl_host.h"
 #include "auth/sasl.h"
 #include "base/properties.h"
 #include "mirror/feed_core.h"
@@ -46,6 +47,8 @@ static void read_acls(const char *text)
         cleanup_with(arena_donep) struct arena a = {0};
         struct acl_list list;
 
+        if (acl_host_matches(wire_str(text), "10.0.0.1") || acl_host_matches(wire_str(text), "::1"))
+                FUZZ_CHECK(!acl_host_problem(wire_str(text)));
         if (acls_decode(&resource, text, strlen(text), &a, &list) < 0)
                 return;
         for (size_t i = 0; i < list.n; i++)

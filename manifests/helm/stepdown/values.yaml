@@ -88,7 +88,7 @@ sidecarConfig:
 zookeeper:
   # An existing ensemble, such as zk1:2181,zk2:2181/kafka. If empty, the chart runs three servers with the values below.
   connect: ""
-  # A Secret whose key `digest` holds USER:PASSWORD. To restrict the znodes to that user, set zookeeper.set.acl in config.
+  # A Secret whose key `digest` holds USER:PASSWORD. New znodes are restricted to that user.
   secretName: ""
   # Required without `connect`: the image built with `--target zookeeper`.
   image: ""

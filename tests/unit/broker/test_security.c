@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "auth/acl.h"
+#include "auth/acl_host.h"
 #include "auth/scram.h"
 #include "base/properties.h"
 
@@ -80,6 +81,55 @@ static void a_match_filter_finds_the_patterns_that_cover_a_name(void **state)
         assert_non_null(acl_problem(ENTRY("a/b", LITERAL, "User:x", "*", READ, DENY)));
 }
 
+static void a_host_matches_by_value_and_by_network(void **state)
+{
+        static const struct {
+                const char *host, *client;
+                bool matches;
+        } cases[] = {{"10.0.0.0/8", "10.255.0.1", true},
+                     {"10.0.0.0/8", "11.0.0.1", false},
+                     {"10.0.0.128/25", "10.0.0.128", true},
+                     {"10.0.0.128/25", "10.0.0.127", false},
+                     {"10.1.2.3/16", "10.1.9.9", true},
+                     {"10.0.0.1/32", "10.0.0.1", true},
+                     {"10.0.0.1/32", "10.0.0.0", false},
+                     {"0.0.0.0/0", "200.1.1.1", true},
+                     {"0.0.0.0/0", "0:0:0:0:0:0:0:1", false},
+                     {"::/0", "10.0.0.1", false},
+                     {"::1", "0:0:0:0:0:0:0:1", true},
+                     {"2001:DB8::/33", "2001:db8:7fff:0:0:0:0:1", true},
+                     {"2001:db8::/33", "2001:db8:8000:0:0:0:0:1", false},
+                     {"::1/128", "0:0:0:0:0:0:0:1", true}};
+        cleanup_with(acl_set_done) struct acl_set s = {0};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                assert_null(acl_host_problem(wire_str(cases[i].host)));
+                assert_int_equal(acl_host_matches(wire_str(cases[i].host), cases[i].client),
+                                 cases[i].matches);
+        }
+        add(&s, ENTRY("a", PREFIXED, "User:alice", "10.0.0.0/8", READ, ALLOW));
+        add(&s, ENTRY("ab", LITERAL, "User:*", "10.0.0.0/30", ALL, DENY));
+        assert_int_equal(rights(&s, "ac", false), ACL_BIT(ACL_READ) | ACL_BIT(ACL_DESCRIBE));
+        assert_int_equal(rights(&s, "ab", false), 0);
+}
+
+static void an_acl_that_cannot_match_or_be_stored_is_rejected(void **state)
+{
+        static const char *const hosts[] = {"localhost", "10.0.0.0/33",   "10.0.0.0/", "10.0.0.0/-1",
+                                            "10.0.*",    "10.0.0",        "::1/129",   "::ffff:10.0.0.1",
+                                            "[::1]",     "10.0.0.1:9092", "10.0.0.1 "};
+        static const char *const names[] = {"a\x7f", "a\xc2\x85", "\uE000", "\uF8FF", "\uFFFD", "\U00020BB7"};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(hosts); i++)
+                assert_non_null(acl_problem(ENTRY("a", LITERAL, "User:x", hosts[i], READ, DENY)));
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+                assert_non_null(acl_problem(ENTRY(names[i], LITERAL, "User:x", "*", READ, DENY)));
+        assert_null(
+                acl_problem(ENTRY("gr\u00fcn\u00a0\u91ce\uF900\uFF21", LITERAL, "User:x", "*", READ, DENY)));
+}
+
 static void properties_are_read_as_java_writes_them(void **state)
 {
         static const char *const expected[][2] = {{"a", "1"}, {"b", "x y"}, {"c", "\xc3\xa4=\\"}, {"d", ""}};
@@ -114,6 +164,8 @@ int main(void)
                 cmocka_unit_test(any_acl_closes_an_open_resource),
                 cmocka_unit_test(a_producer_id_needs_a_topic_that_no_denial_covers),
                 cmocka_unit_test(a_match_filter_finds_the_patterns_that_cover_a_name),
+                cmocka_unit_test(a_host_matches_by_value_and_by_network),
+                cmocka_unit_test(an_acl_that_cannot_match_or_be_stored_is_rejected),
                 cmocka_unit_test(properties_are_read_as_java_writes_them),
                 cmocka_unit_test(a_jaas_option_is_not_found_inside_a_value),
         };
