@@ -57,7 +57,7 @@ struct acl_set { /* all zero: empty */
         struct arena arena;
         struct map *lists[N_ACL_RESOURCES][2]; /* [type][is prefixed]: name -> struct acl_list */
         int32_t longest_prefix;
-        size_t count;
+        size_t count, n_removed; /* ACLs */
 };
 
 const char *acl_problem(const struct acl *a); /* NULL if it can be stored */
@@ -65,6 +65,8 @@ bool acl_filter_is_valid(const struct acl *filter);
 bool acl_matches(const struct acl *filter, const struct acl *a);
 
 int acl_set_add(struct acl_set *s, struct acl_list *list) must_check; /* @list lives in s->arena */
+/* Takes out the list of that resource pattern, if there is one. Its memory stays in the arena. */
+void acl_set_remove(struct acl_set *s, const struct acl *resource);
 void acl_set_done(struct acl_set *s);
 /* Appends the matching `struct acl`s, those of one resource pattern together. -ENOMEM. */
 int acl_set_select(const struct acl_set *s, const struct acl *filter, struct buf *out) must_check;

@@ -127,6 +127,16 @@ int acl_set_add(struct acl_set *s, struct acl_list *list)
         return *m ? map_put(*m, a->resource_name.data, (size_t)a->resource_name.len, list) : -ENOMEM;
 }
 
+void acl_set_remove(struct acl_set *s, const struct acl *resource)
+{
+        struct map *m = s->lists[resource->resource_type][resource->resource_pattern_type == ACL_PREFIXED];
+        const struct acl_list *list =
+                m ? map_remove(m, resource->resource_name.data, (size_t)resource->resource_name.len) : NULL;
+
+        s->count -= list ? list->n : 0;
+        s->n_removed += list ? list->n : 0;
+}
+
 void acl_set_done(struct acl_set *s)
 {
         for (int i = 0; i < 2 * N_ACL_RESOURCES; i++)
@@ -135,16 +145,30 @@ void acl_set_done(struct acl_set *s)
         *s = (struct acl_set){0};
 }
 
-int acl_set_select(const struct acl_set *s, const struct acl *filter, struct buf *out)
+static int select_from(const struct acl_list *l, const struct acl *filter, struct buf *out)
 {
         int r = 0;
 
-        for (int i = 0; i < 2 * N_ACL_RESOURCES; i++)
-                map_for_each (struct acl_list, l, s->lists[i / 2][i % 2])
-                        for (size_t k = 0; r == 0 && k < l->n; k++)
-                                r = acl_matches(filter, &l->items[k])
-                                            ? buf_append(out, &l->items[k], sizeof(struct acl))
-                                            : 0;
+        for (size_t k = 0; r == 0 && l && k < l->n; k++)
+                r = acl_matches(filter, &l->items[k]) ? buf_append(out, &l->items[k], sizeof(struct acl)) : 0;
+        return r;
+}
+
+int acl_set_select(const struct acl_set *s, const struct acl *filter, struct buf *out)
+{
+        const struct wire_str name = filter->resource_name;
+        bool is_exact = name.len > 0 && filter->resource_pattern_type != ACL_MATCH;
+        int r = 0;
+
+        for (int i = 0; r == 0 && i < 2 * N_ACL_RESOURCES; i++) {
+                const struct map *lists = s->lists[i / 2][i % 2];
+
+                if (is_exact && lists)
+                        r = select_from(map_get(lists, name.data, (size_t)name.len), filter, out);
+                else
+                        map_for_each (struct acl_list, l, lists)
+                                r = r ?: select_from(l, filter, out);
+        }
         return r;
 }
 

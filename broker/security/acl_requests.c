@@ -2,44 +2,117 @@
 #include "security/acl_znodes.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "security/records.h"
 #include "wire/error.h"
+#include "zk/znode.h"
 
 #define FILTER_OF(f)                                                                                         \
         ((struct acl){(f)->resource_type_filter, (f)->resource_name_filter, (f)->pattern_type_filter,        \
                       (f)->principal_filter, (f)->host_filter, (f)->operation, (f)->permission_type})
 
-int acls_create(struct zk_admin *z, const struct create_acls_request *req, struct arena *a,
+/* One ACL to add or to remove, and where its result goes. */
+struct change {
+        struct acl acl;
+        int16_t *error_code;
+        struct wire_str *error_message;
+};
+
+static int by_resource(const void *x, const void *y)
+{
+        const struct acl *a = x, *b = y;
+
+        return a->resource_type - b->resource_type ?: a->resource_pattern_type - b->resource_pattern_type
+               ?: a->resource_name.len - b->resource_name.len
+               ?: memcmp(a->resource_name.data, b->resource_name.data, (size_t)a->resource_name.len);
+}
+
+/* Writes each resource pattern of the `struct change`s in @list once. */
+static int apply(const struct acl_source *from, struct buf *list, bool present, struct arena *a)
+{
+        struct change *changes = (struct change *)list->data;
+        size_t n = list->len / sizeof(*changes);
+        struct acl *acls = arena_alloc(a, n + 1, sizeof(*acls));
+
+        if (!acls)
+                return -ENOMEM;
+        if (n > 0)
+                qsort(changes, n, sizeof(*changes), by_resource);
+        for (size_t first = 0, end; first < n; first = end) {
+                int r;
+
+                for (end = first; end < n && by_resource(&changes[first], &changes[end]) == 0; end++)
+                        acls[end] = changes[end].acl;
+                r = from->error ?: acls_change(from->z, acls + first, end - first, present);
+                for (size_t i = first; i < end; i++)
+                        *changes[i].error_code = record_error(r, changes[i].error_message);
+                from->keep_up(from->userdata);
+        }
+        return 0;
+}
+
+static bool is_utf8(const struct acl *a)
+{
+        return znode_text_valid(a->principal.data, (size_t)a->principal.len) &&
+               znode_text_valid(a->resource_name.data, (size_t)a->resource_name.len);
+}
+
+int acls_create(const struct acl_source *from, const struct create_acls_request *req, struct arena *a,
                 struct create_acls_response *res)
 {
+        cleanup_with(buf_donep) struct buf changes = {0};
+
         res->results.items = WIRE_NEW(a, create_acls_response_result, (size_t)req->creations.n);
         if (!res->results.items)
                 return -ENOMEM;
         for (int32_t i = 0; i < req->creations.n; i++) {
                 struct create_acls_response_result *out = &res->results.items[res->results.n++];
+                const struct change c = {req->creations.items[i], &out->error_code, &out->error_message};
 
                 out->error_code = KAFKA_INVALID_REQUEST;
-                out->error_message = wire_str(acl_problem(&req->creations.items[i]));
-                if (!out->error_message.data)
-                        out->error_code = record_error(acls_change(z, &req->creations.items[i], true),
-                                                       &out->error_message);
+                out->error_message = wire_str(acl_problem(&c.acl));
+                if (out->error_message.data)
+                        continue;
+                if (!is_utf8(&c.acl))
+                        out->error_code = record_error(-EILSEQ, &out->error_message);
+                else if (buf_append(&changes, &c, sizeof(c)) < 0)
+                        return -ENOMEM;
         }
-        return 0;
+        return apply(from, &changes, true, a);
 }
 
-/* @loaded: the result of acls_load(). */
-static int16_t select_acls(const struct acl_set *set, int loaded, const struct acl *filter, struct buf *out,
-                           struct wire_str *ret_message)
+static bool copy_text(struct arena *a, struct wire_str *s)
 {
-        if (acl_filter_is_valid(filter))
-                return record_error(loaded < 0 ? loaded : acl_set_select(set, filter, out), ret_message);
-        *ret_message =
-                wire_str("the filter has an unknown resource type, pattern type, operation or permission");
-        return KAFKA_INVALID_REQUEST;
+        s->data = arena_strndup(a, s->data, (size_t)s->len);
+        return s->data;
 }
 
-int acls_describe(struct zk_admin *z, const struct describe_acls_request *req, struct acl_set *set,
+/* The texts are copied to @a, because the set may change before the response is sent. */
+static int16_t select_acls(const struct acl_source *from, const struct acl *filter, struct arena *a,
+                           struct buf *out, struct wire_str *ret_message)
+{
+        int r;
+
+        if (!acl_filter_is_valid(filter)) {
+                *ret_message = wire_str(
+                        "the filter has an unknown resource type, pattern type, operation or permission");
+                return KAFKA_INVALID_REQUEST;
+        }
+        r = from->error ?: acl_set_select(from->set, filter, out);
+        for (size_t i = 0; r == 0 && i < out->len / sizeof(struct acl); i++) {
+                struct acl *x = (struct acl *)out->data + i;
+
+                if (!copy_text(a, &x->resource_name) || !copy_text(a, &x->principal) ||
+                    !copy_text(a, &x->host))
+                        r = -ENOMEM;
+        }
+        if (r < 0)
+                out->len = 0;
+        return record_error(r, ret_message);
+}
+
+int acls_describe(const struct acl_source *from, const struct describe_acls_request *req, struct arena *arena,
                   struct describe_acls_response *res)
 {
         cleanup_with(buf_donep) struct buf found = {0};
@@ -47,18 +120,16 @@ int acls_describe(struct zk_admin *z, const struct describe_acls_request *req, s
         struct describe_acls_response_acl *entries;
         size_t n;
 
-        res->error_code =
-                select_acls(set, acls_load(z, NULL, set), &FILTER_OF(req), &found, &res->error_message);
+        res->error_code = select_acls(from, &FILTER_OF(req), arena, &found, &res->error_message);
         n = found.len / sizeof(struct acl);
-        entries = WIRE_NEW(&set->arena, describe_acls_response_acl, n);
-        res->resources.items = WIRE_NEW(&set->arena, describe_acls_response_resource, n);
+        entries = WIRE_NEW(arena, describe_acls_response_acl, n);
+        res->resources.items = WIRE_NEW(arena, describe_acls_response_resource, n);
         if (!entries || !res->resources.items)
                 return -ENOMEM;
         for (size_t i = 0; i < n; i++) {
                 const struct acl *a = (struct acl *)found.data + i;
 
-                if (!last || last->resource_name.data !=
-                                     a->resource_name.data) { /* a list shares one copy of its name */
+                if (!last || by_resource(a - 1, a) != 0) {
                         last = &res->resources.items[res->resources.n++];
                         *last = (struct describe_acls_response_resource){a->resource_type,
                                                                          a->resource_name,
@@ -71,31 +142,40 @@ int acls_describe(struct zk_admin *z, const struct describe_acls_request *req, s
         return 0;
 }
 
-static int delete_all(struct zk_admin *z, const struct acl *acls, size_t n, struct arena *arena,
-                      struct delete_acls_response_filter_result *out)
+static int list_deletions(const struct acl *acls, size_t n, struct arena *arena,
+                          struct delete_acls_response_filter_result *out, struct buf *changes)
 {
         out->matching_acls.items = WIRE_NEW(arena, delete_acls_response_matching_acl, n);
         if (!out->matching_acls.items)
                 return -ENOMEM;
         for (size_t i = 0; i < n; i++) {
+                struct delete_acls_response_matching_acl *m =
+                        &out->matching_acls.items[out->matching_acls.n++];
                 const struct acl *a = &acls[i];
-                struct wire_str message;
-                int16_t error = record_error(acls_change(z, a, false), &message);
+                const struct change c = {*a, &m->error_code, &m->error_message};
 
-                out->matching_acls.items[out->matching_acls.n++] = (struct delete_acls_response_matching_acl){
-                        error,        message, a->resource_type, a->resource_name,  a->resource_pattern_type,
-                        a->principal, a->host, a->operation,     a->permission_type};
+                *m = (struct delete_acls_response_matching_acl){KAFKA_NONE,
+                                                                WIRE_NULL_STR,
+                                                                a->resource_type,
+                                                                a->resource_name,
+                                                                a->resource_pattern_type,
+                                                                a->principal,
+                                                                a->host,
+                                                                a->operation,
+                                                                a->permission_type};
+                if (buf_append(changes, &c, sizeof(c)) < 0)
+                        return -ENOMEM;
         }
         return 0;
 }
 
-int acls_delete(struct zk_admin *z, const struct delete_acls_request *req, struct acl_set *set,
+int acls_delete(const struct acl_source *from, const struct delete_acls_request *req, struct arena *a,
                 struct delete_acls_response *res)
 {
-        int loaded = acls_load(z, NULL, set), r = 0;
+        cleanup_with(buf_donep) struct buf changes = {0};
+        int r = 0;
 
-        res->filter_results.items =
-                WIRE_NEW(&set->arena, delete_acls_response_filter_result, (size_t)req->filters.n);
+        res->filter_results.items = WIRE_NEW(a, delete_acls_response_filter_result, (size_t)req->filters.n);
         if (!res->filter_results.items)
                 return -ENOMEM;
         for (int32_t i = 0; r == 0 && i < req->filters.n; i++) {
@@ -103,9 +183,10 @@ int acls_delete(struct zk_admin *z, const struct delete_acls_request *req, struc
                         &res->filter_results.items[res->filter_results.n++];
                 cleanup_with(buf_donep) struct buf found = {0};
 
-                out->error_code = select_acls(set, loaded, &FILTER_OF(&req->filters.items[i]), &found,
-                                              &out->error_message);
-                r = delete_all(z, (struct acl *)found.data, found.len / sizeof(struct acl), &set->arena, out);
+                out->error_code =
+                        select_acls(from, &FILTER_OF(&req->filters.items[i]), a, &found, &out->error_message);
+                r = list_deletions((struct acl *)found.data, found.len / sizeof(struct acl), a, out,
+                                   &changes);
         }
-        return r;
+        return r ?: apply(from, &changes, false, a);
 }

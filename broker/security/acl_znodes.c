@@ -68,27 +68,67 @@ static int load_resource(struct acl resource, const struct zk_value *v, struct a
                 list->n = 1;
                 r = 0;
         }
+        if (r == 0)
+                acl_set_remove(set, &resource);
         return r == 0 && list->n > 0 ? acl_set_add(set, list) : r;
 }
 
-int acls_load(struct zk_admin *z, const struct mirror_core *cache, struct acl_set *ret)
+static struct acl kind_at(int i)
+{
+        return (struct acl){.resource_type = (int8_t)(i / 2),
+                            .resource_pattern_type = (int8_t)(ACL_LITERAL + i % 2)};
+}
+
+static int drop_deleted(const struct mirror_core *cache, const struct mirror_node *folder, struct acl kind,
+                        struct acl_set *set)
+{
+        cleanup_with(buf_donep) struct buf gone = {0};
+
+        map_for_each (struct acl_list, l,
+                      set->lists[kind.resource_type][kind.resource_pattern_type == ACL_PREFIXED]) {
+                const struct mirror_node *n =
+                        folder ? mirror_core_find(cache, folder, l->items->resource_name.data) : NULL;
+
+                if ((!n || n->value.r < 0) && buf_append(&gone, l->items, sizeof(*l->items)) < 0)
+                        return -ENOMEM;
+        }
+        for (size_t i = 0; i < gone.len / sizeof(struct acl); i++)
+                acl_set_remove(set, (struct acl *)gone.data + i);
+        return 0;
+}
+
+static int update_kind(const struct mirror_core *cache, uint64_t since, struct acl kind, struct acl_set *set)
+{
+        char path[RECORD_PATH_SIZE];
+        struct mirror_node *folder = (parent_path(&kind, path), map_get_str(cache->nodes, path));
+        int r = 0;
+
+        if (folder)
+                mirror_for_each (n, &folder->children) {
+                        if (r < 0 || n->value.r < 0 || n->since <= since)
+                                continue;
+                        kind.resource_name = keep(&set->arena, mirror_node_name(n));
+                        r = load_resource(kind, &n->value, set);
+                }
+        return r ?: drop_deleted(cache, folder, kind, set);
+}
+
+int acls_update(const struct mirror_core *cache, uint64_t since, struct acl_set *set)
 {
         int r = 0;
 
+        /* A znode that cannot be read may hold a denial. */
         for (int i = 2 * ACL_TOPIC; r == 0 && i < 2 * N_ACL_RESOURCES; i++) {
-                struct acl resource = {.resource_type = (int8_t)(i / 2),
-                                       .resource_pattern_type = (int8_t)(ACL_LITERAL + i % 2)};
                 cleanup_with(arena_donep) struct arena a = {0};
+                const struct acl kind = kind_at(i);
                 char parent[RECORD_PATH_SIZE];
                 struct records all;
 
-                parent_path(&resource, parent);
-                r = records_read(z, cache, parent, &a, &all);
-                for (size_t k = 0; r == 0 && k < all.n; k++) {
-                        resource.resource_name = keep(&ret->arena, all.names[k]);
-                        r = load_resource(resource, &all.values[k], ret);
-                }
+                parent_path(&kind, parent);
+                r = records_read(NULL, cache, parent, &a, &all);
         }
+        for (int i = 2 * ACL_TOPIC; r == 0 && i < 2 * N_ACL_RESOURCES; i++)
+                r = update_kind(cache, since, kind_at(i), set);
         return r;
 }
 
@@ -102,30 +142,52 @@ static int append_entry(json_t *entries, const struct acl *a)
 }
 
 struct wanted {
-        const struct acl *acl;
+        const struct acl *acls;
+        size_t n;
         bool present;
 };
+
+/* Puts the ACLs into @seen, and appends those that were not in it to @entries, which may be NULL. */
+static int take_new(struct map *seen, const struct acl *acls, size_t n, json_t *entries)
+{
+        cleanup_with(buf_donep) struct buf key = {0};
+        int r = 0;
+
+        for (const struct acl *a = acls; r >= 0 && a < acls + n; a++) {
+                key.len = 0;
+                r = buf_printf(&key, "%d %d %d %.*s%.*s", a->operation, a->permission_type, a->host.len,
+                               a->host.len, a->host.data, a->principal.len, a->principal.data);
+                if (r < 0 || map_get(seen, key.data, key.len))
+                        continue;
+                r = map_put(seen, key.data, key.len, seen);
+                if (r == 0 && entries)
+                        r = append_entry(entries, a);
+        }
+        return MIN(r, 0);
+}
 
 static int edit(const struct zk_value *old, const void *userdata, json_t **ret)
 {
         cleanup_with(arena_donep) struct arena a = {0};
+        cleanup_with(map_freep) struct map *seen = map_new();
         json_auto_t *entries = json_array();
         const struct wanted *w = userdata;
         struct acl_list list;
-        int r = acls_decode(w->acl, old->data, old->len, &a, &list);
+        int r = seen ? acls_decode(w->acls, old->data, old->len, &a, &list) : -ENOMEM;
 
-        for (size_t i = 0; r == 0 && i < list.n; i++)
-                if (!acl_matches(w->acl, &list.items[i]))
-                        r = append_entry(entries, &list.items[i]);
+        if (r == 0 && !w->present)
+                r = take_new(seen, w->acls, w->n, NULL);
+        if (r == 0)
+                r = take_new(seen, list.items, list.n, entries);
         if (r == 0 && w->present)
-                r = append_entry(entries, w->acl);
+                r = take_new(seen, w->acls, w->n, entries);
         if (r < 0 || json_array_size(entries) == 0)
                 return r;
         *ret = json_pack("{s:i, s:O}", "version", 1, "acls", entries);
         return *ret ? 0 : -ENOMEM;
 }
 
-int acls_change(struct zk_admin *z, const struct acl *acl, bool present)
+int acls_change(struct zk_admin *z, const struct acl *acl, size_t n, bool present)
 {
         const char *type = acl_resource_names[acl->resource_type];
         struct wire_str name = acl->resource_name;
@@ -133,8 +195,8 @@ int acls_change(struct zk_admin *z, const struct acl *acl, bool present)
                                        name.data, name.len, "patternType", "PREFIXED");
         cleanup_with(freep) char *extended = json_dumps(event, JSON_COMPACT);
         char path[RECORD_PATH_SIZE], literal[RECORD_PATH_SIZE];
-        struct record_change c = {path, notification_feeds[FEED_LITERAL].prefix, literal, edit,
-                                  &(struct wanted){acl, present}};
+        struct record_change c = {path, notification_feeds[FEED_LITERAL].prefix, literal,
+                                  edit, &(struct wanted){acl, n, present},       .skips_same = true};
         size_t used = parent_path(acl, path);
 
         if (!extended)

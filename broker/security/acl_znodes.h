@@ -9,14 +9,26 @@
 /* The entries of @resource's znode, in @a. -EBADMSG, -ENOMEM. */
 int acls_decode(const struct acl *resource, const char *text, size_t len, struct arena *a,
                 struct acl_list *ret) must_check;
-int acls_load(struct zk_admin *z, const struct mirror_core *cache, struct acl_set *ret) must_check;
-/* Adds or removes exactly @acl and notifies the brokers. Idempotent. */
-int acls_change(struct zk_admin *z, const struct acl *acl, bool present) must_check;
+/* Makes @set equal to @cache. It has what @cache had at the clock @since, so only later changes are parsed; 0
+ * for an empty set. -EPERM leaves it unchanged. After -ENOMEM, only a repeated call makes it usable. */
+int acls_update(const struct mirror_core *cache, uint64_t since, struct acl_set *set) must_check;
+/* Adds or removes exactly the @n @acls, which have one resource pattern, and notifies the brokers. It writes
+ * once, or not at all if nothing changes. */
+int acls_change(struct zk_admin *z, const struct acl *acls, size_t n, bool present) must_check;
 
-/* These report failures in the response, which points into @a and @set, and return only -ENOMEM. */
-int acls_create(struct zk_admin *z, const struct create_acls_request *req, struct arena *a,
+struct acl_source {
+        struct zk_admin *z;
+        const struct acl_set *set; /* it has every change from before the request, unless `error` is set */
+        int error;
+        /* Between two writes, so that a long request delays no revocation. It may change `set`. */
+        void (*keep_up)(void *userdata);
+        void *userdata;
+};
+
+/* These report failures in the response, which points into @a, and return only -ENOMEM. */
+int acls_create(const struct acl_source *from, const struct create_acls_request *req, struct arena *a,
                 struct create_acls_response *res) must_check;
-int acls_describe(struct zk_admin *z, const struct describe_acls_request *req, struct acl_set *set,
+int acls_describe(const struct acl_source *from, const struct describe_acls_request *req, struct arena *a,
                   struct describe_acls_response *res) must_check;
-int acls_delete(struct zk_admin *z, const struct delete_acls_request *req, struct acl_set *set,
+int acls_delete(const struct acl_source *from, const struct delete_acls_request *req, struct arena *a,
                 struct delete_acls_response *res) must_check;

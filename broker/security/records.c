@@ -1,6 +1,7 @@
 #include "security/records.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "wire/error.h"
 #include "zk/znode.h"
@@ -48,6 +49,8 @@ static int change_once(struct zk_admin *z, const struct record_change *c)
         text = content ? json_dumps(content, JSON_COMPACT) : NULL;
         if (content && !text)
                 return -ENOMEM;
+        if (c->skips_same && text && old.r == 0 && strcmp(text, old.data) == 0)
+                return 0;
         ops[1].type = !content ? ZK_OP_DELETE : old.r < 0 ? ZK_OP_CREATE : ZK_OP_SET;
         ops[1].data = text;
         ops[1].version = old.version;

@@ -26,6 +26,7 @@ struct record_change {
          * conflict. */
         int (*edit)(const struct zk_value *old, const void *userdata, json_t **ret);
         const void *userdata;
+        bool skips_same; /* the session has read after the request arrived, so equal content needs no write */
 };
 
 /* Writes the znode and its notification atomically. */

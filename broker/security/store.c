@@ -12,6 +12,7 @@
 #include "zk/znode.h"
 
 #define RETRY_MS        1000
+#define KEEP_UP_MS      250
 #define DENIED_RETRY_MS 60000
 
 struct security_store {
@@ -23,11 +24,14 @@ struct security_store {
         struct mirror *mirror;
         unsigned stale;                       /* the scopes to load, whatever their version */
         uint64_t acls_loaded, clients_loaded; /* versions of the mirror */
-        size_t n_unenforced[N_QUOTA_KINDS];   /* as last logged */
+        uint64_t acls_clock;                  /* of the mirror, when `acls` last equalled it */
+        int64_t kept_up_ms;
+        size_t n_unenforced[N_QUOTA_KINDS]; /* as last logged */
         _Atomic bool running, ready, has_quotas;
         _Atomic uint32_t acl_version, users_version;
         pthread_rwlock_t lock; /* the members below */
         struct acl_set acls;
+        bool acls_are_partial;
         json_t *users;
 
         pthread_mutex_t quota_lock; /* the members below */
@@ -44,23 +48,33 @@ static const char *why_unloaded(int r)
 static int reload_acls(struct security_store *s)
 {
         cleanup_with(acl_set_done) struct acl_set fresh = {0};
-        struct acl_set old = s->acls;
-        int r = acls_load(NULL, mirror_lock(s->mirror), &fresh);
+        const struct mirror_core *cache = mirror_lock(s->mirror);
+        /* The set keeps the memory of removed ACLs, so it is built anew once those are most of it. */
+        bool begins = s->acls_clock == 0 || s->acls.n_removed > s->acls.count;
+        int r = begins ? acls_update(cache, 0, &fresh) : 0;
 
+        pthread_rwlock_wrlock(&s->lock);
+        if (!begins) {
+                r = acls_update(cache, s->acls_clock, &s->acls);
+        } else if (r == 0) {
+                const struct acl_set old = s->acls;
+
+                s->acls = fresh;
+                fresh = old;
+        }
+        /* Half of a change may have an Allow without its Deny. */
+        s->acls_are_partial = r == -ENOMEM ? s->acls_are_partial || !begins : s->acls_are_partial && r < 0;
+        s->acl_version++;
+        pthread_rwlock_unlock(&s->lock);
+        if (r == 0)
+                s->acls_clock = cache->clock;
         mirror_unlock(s->mirror);
-        if (!s->o.authorizes && fresh.count > 0)
+        if (r == 0 && !s->o.authorizes && s->acls.count > 0)
                 slog_error(
                         "acls-not-enforced",
                         "ZooKeeper holds ACLs, but this broker allows everything: set authorizer.class.name",
-                        SL_INT("acls", fresh.count));
-        if (r < 0 || !s->o.authorizes)
-                return r;
-        pthread_rwlock_wrlock(&s->lock);
-        s->acls = fresh;
-        s->acl_version++;
-        pthread_rwlock_unlock(&s->lock);
-        fresh = old;
-        return 0;
+                        SL_INT("acls", s->acls.count));
+        return r;
 }
 
 static int reload_users(struct security_store *s)
@@ -187,30 +201,54 @@ void security_store_on_connected(struct security_store *s)
         (void)!loop_post(s->loop, on_news, s);
 }
 
-static int answer(struct security_store *s, struct security_request *q, struct acl_set *scratch,
+static void keep_up(void *userdata)
+{
+        struct security_store *s = userdata;
+
+        if (clock_mono_ms() - s->kept_up_ms < KEEP_UP_MS)
+                return;
+        refresh(NULL, s);
+        s->kept_up_ms = clock_mono_ms();
+}
+
+static int answer_acls(struct security_store *s, struct security_request *q, struct arena *scratch)
+{
+        struct acl_source from = {.z = s->admin, .set = &s->acls, .keep_up = keep_up, .userdata = s};
+        struct mirror_sync sync = {.scopes = MIRROR_ACLS};
+
+        /* A client must see what it has just written through another broker. */
+        from.error = mirror_sync(s->mirror, &sync);
+        if (from.error == 0)
+                from.error = load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded);
+        s->kept_up_ms = clock_mono_ms();
+        if (q->key == KEY_DESCRIBE_ACLS)
+                return acls_describe(&from, q->body, scratch, q->response);
+        return q->key == KEY_CREATE_ACLS ? acls_create(&from, q->body, scratch, q->response)
+                                         : acls_delete(&from, q->body, scratch, q->response);
+}
+
+static int answer(struct security_store *s, struct security_request *q, struct arena *scratch,
                   struct quota_set *quotas)
 {
         switch (q->key) {
         case KEY_DESCRIBE_ACLS:
-                return acls_describe(s->admin, q->body, scratch, q->response);
         case KEY_CREATE_ACLS:
-                return acls_create(s->admin, q->body, &scratch->arena, q->response);
         case KEY_DELETE_ACLS:
-                return acls_delete(s->admin, q->body, scratch, q->response);
+                return answer_acls(s, q, scratch);
         case KEY_DESCRIBE_USER_SCRAM_CREDENTIALS:
-                return users_describe(s->admin, q->body, &scratch->arena, q->response);
+                return users_describe(s->admin, q->body, scratch, q->response);
         case KEY_DESCRIBE_CLIENT_QUOTAS:
                 return quotas_describe(s->admin, q->body, quotas, q->response);
         case KEY_ALTER_CLIENT_QUOTAS:
                 return quotas_alter(s->admin, q->body, &quotas->arena, q->response);
         default:
-                return users_alter(s->admin, q->body, &scratch->arena, q->response);
+                return users_alter(s->admin, q->body, scratch, q->response);
         }
 }
 
 static void serve(void *userdata)
 {
-        cleanup_with(acl_set_done) struct acl_set scratch = {0};
+        cleanup_with(arena_donep) struct arena scratch = {0};
         cleanup_with(quota_set_done) struct quota_set quotas = {0};
         struct security_request *q = userdata;
         struct security_store *s = q->store;
@@ -314,7 +352,7 @@ int32_t security_store_allowed(struct security_store *s, const struct acl_identi
         int32_t allowed;
 
         pthread_rwlock_rdlock(&s->lock);
-        allowed = acl_set_allowed(&s->acls, who, type, name, s->o.allow_if_no_acl);
+        allowed = s->acls_are_partial ? 0 : acl_set_allowed(&s->acls, who, type, name, s->o.allow_if_no_acl);
         pthread_rwlock_unlock(&s->lock);
         return allowed;
 }
@@ -324,7 +362,7 @@ bool security_store_allows_some_write(struct security_store *s, const struct acl
         bool allowed;
 
         pthread_rwlock_rdlock(&s->lock);
-        allowed = acl_set_allows_some_write(&s->acls, who, s->o.allow_if_no_acl);
+        allowed = !s->acls_are_partial && acl_set_allows_some_write(&s->acls, who, s->o.allow_if_no_acl);
         pthread_rwlock_unlock(&s->lock);
         return allowed;
 }

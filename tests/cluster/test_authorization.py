@@ -158,6 +158,23 @@ class Acls(SecureCase):
         sent = [admin.send(*request) for request in requests]
         self.assertEqual([admin.receive(*request[:2])[0] for request in requests], sent)
 
+    def test_a_request_writes_each_resource_once_and_nothing_if_nothing_changes(self):
+        def notifications():
+            with ZooKeeperClient(self.cluster.zookeeper) as zk:
+                return len(zk.children("/kafka-acl-changes"))
+
+        def listed():
+            return self.cluster.must("acls", "list", "--principal", "User:batch").count("User:batch")
+
+        before, admin = notifications(), self.session("admin")
+        acls = [k.i8(2) + k.string("batch") + k.i8(3) + k.string("User:batch") + k.string("*") + k.i8(operation) + k.i8(3)
+                for operation in (3, 4, 5, 6, 3)]
+        for _ in range(2):
+            admin.ask(30, 1, k.array(acls))
+            self.assertEqual((notifications() - before, listed()), (1, 4))
+        self.cluster.must("acls", "remove", "--principal", "User:batch")
+        self.assertEqual((notifications() - before, listed()), (2, 0))
+
     def test_secrets_stay_hidden(self):
         configs = self.session("admin").ask(32, 1, encode(([(k.i8(4), "1", -1)], k.i8(1)))).data
         self.assertIn(b"sasl.jaas.config", configs)

@@ -430,7 +430,7 @@ static void a_denied_folder_is_not_empty_for_the_acls_or_the_backup(void **state
                 fake_deny(denied[i], true);
                 assert_int_equal(sync_all(false), 0);
                 c = mirror_lock(f.mirror);
-                assert_int_equal(acls_load(NULL, c, &acls), -EPERM);
+                assert_int_equal(acls_update(c, 0, &acls), -EPERM);
                 assert_int_equal(backup_read_znodes(NULL, c, &backup), 0);
                 mirror_unlock(f.mirror);
                 assert_true(json_is_null(json_object_get(backup.znodes, denied[i])));
