@@ -88,9 +88,9 @@ class Logins(ClusterCase):
             self.cluster.allow(user, "Read", "--topic", "salaries")
             output, settings = self.dir / user, self.cluster.properties(self.cluster.login(user, "SCRAM-SHA-512"), user)
             with output.open("w") as out:
-                process = subprocess.Popen([self.cluster.build / "sidecar/cli/stepdown", "consume", "salaries", "--follow",
-                                            "--bootstrap", self.cluster.bootstrap, "--command-config", settings],
-                                           stdout=out, stderr=subprocess.DEVNULL)
+                process = subprocess.Popen([self.cluster.build / "sidecar/cli/stepdown", "consume", "salaries",
+                                            "--follow", "--bootstrap", self.cluster.bootstrap, "--command-config",
+                                            settings], stdout=out, stderr=subprocess.DEVNULL)
             self.addCleanup(self.enterContext(process).kill)
             c.wait_for("it reads", lambda: "before" in output.read_text())
             return process, output

@@ -167,8 +167,8 @@ class Acls(SecureCase):
             return self.cluster.must("acls", "list", "--principal", "User:batch").count("User:batch")
 
         before, admin = notifications(), self.session("admin")
-        acls = [k.i8(2) + k.string("batch") + k.i8(3) + k.string("User:batch") + k.string("*") + k.i8(operation) + k.i8(3)
-                for operation in (3, 4, 5, 6, 3)]
+        acls = [k.i8(2) + k.string("batch") + k.i8(3) + k.string("User:batch") + k.string("*") + k.i8(op) + k.i8(3)
+                for op in (3, 4, 5, 6, 3)]
         for _ in range(2):
             admin.ask(30, 1, k.array(acls))
             self.assertEqual((notifications() - before, listed()), (1, 4))
