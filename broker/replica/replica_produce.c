@@ -455,21 +455,11 @@ static void append_one(struct produce_op *op, struct produce_status *s,
                 op->waits[op->n_waits++].key = &s->p->produce_key;
 }
 
-static enum pressure pressure_of(const struct produce_op *op, const struct produce_request_partition *from)
-{
-        struct record_batch b;
-
-        if (op->call.pressure != PRESSURE_WAITS || from->records.len <= 0 ||
-            record_batch_parse(from->records.data, (size_t)from->records.len, &b) < 0)
-                return op->call.pressure;
-        return pressure_of_waiting_producer(b.max_timestamp, clock_real_ms());
-}
-
 static bool lacks_room(const struct produce_op *op, const struct produce_status *s,
                        const struct produce_request_partition *from)
 {
         return op->acks == -1 && op->call.suspend &&
-               !partition_has_room(s->p, from->records.len, pressure_of(op, from));
+               !partition_has_room(s->p, from->records.len, op->call.pressure);
 }
 
 static void append_next(struct produce_op *op)

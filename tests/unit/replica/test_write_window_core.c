@@ -278,23 +278,33 @@ static void a_sole_follower_leaves_only_if_it_is_very_slow_or_has_slowed_down(vo
         }
 }
 
-static void with_few_requests_in_flight_only_old_records_show_that_a_follower_holds_them_back(void **state)
+static void with_few_requests_in_flight_only_ageing_records_show_that_a_follower_holds_them_back(void **state)
 {
-        static const int64_t now_real_ms = 1000000, timestamps_ms[] = {-1, 1100000, 999000, 990000};
+        static const int64_t began_ms = 100000000, first_ages_ms[] = {0, 3600000, -60000};
 
         (void)state;
-        for (size_t i = 0; i < ARRAY_SIZE(timestamps_ms); i++) {
+        for (size_t i = 0; i < 2 * ARRAY_SIZE(first_ages_ms); i++) {
+                const bool queues = i % 2;
+                struct record_ages ages = {0};
+
                 assert_int_equal(lead(3, 0), 0);
                 for (; now_ms < 4 * LAG_MAX_MS && !proposes(); now_ms += FETCH_MS) {
+                        int64_t age_ms =
+                                first_ages_ms[i / 2] + MIN(now_ms / 2, queues ? INT64_C(3000) : INT64_C(500));
+
                         write_window_on_pressure(
-                                &w, pressure_of_waiting_producer(timestamps_ms[i], now_real_ms), now_ms);
+                                &w,
+                                pressure_of_batch(&ages, began_ms + now_ms - age_ms, began_ms + now_ms, true),
+                                now_ms);
                         if (l.leo - l.hw < 20)
                                 append(10, BATCH);
                         copy_every(2, FETCH_MS);
                         copy_every(3, 1000);
                 }
-                assert_int_equal(proposes(), timestamps_ms[i] == 990000);
-                assert_int_equal(is_reported(3), proposes());
+                assert_int_equal(proposes(), queues);
+                assert_int_equal(is_reported(3), queues);
+                assert_int_equal(pressure_of_batch(&ages, -1, began_ms, true), PRESSURE_WAITS);
+                assert_int_equal(pressure_of_batch(&ages, 1, began_ms, false), PRESSURE_NONE);
         }
 }
 
@@ -504,7 +514,7 @@ int main(void)
                 cmocka_unit_test(a_follower_that_has_left_as_slow_neither_rejoins_nor_holds_the_producers),
                 cmocka_unit_test(a_sole_follower_leaves_only_if_it_is_very_slow_or_has_slowed_down),
                 cmocka_unit_test(
-                        with_few_requests_in_flight_only_old_records_show_that_a_follower_holds_them_back),
+                        with_few_requests_in_flight_only_ageing_records_show_that_a_follower_holds_them_back),
                 cmocka_unit_test(a_follower_that_has_stopped_outpaces_no_other),
                 cmocka_unit_test(producers_make_no_way_for_a_replica_that_is_being_added),
                 cmocka_unit_test(a_follower_that_has_resumed_its_session_is_not_absent),
