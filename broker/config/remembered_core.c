@@ -93,9 +93,7 @@ const char *remembered_value(const struct broker_config *file, const struct znod
 
 bool remembered_lacks_authorizer(const struct broker_config *file, const struct znode_config *stored)
 {
-        const char *kept = znode_config_get(stored, AUTHORIZER);
-
-        return kept && kept[0] != '\0' && !is_explicit(file, stored, AUTHORIZER);
+        return znode_config_get(stored, AUTHORIZER) && !is_explicit(file, stored, AUTHORIZER);
 }
 
 int64_t remembered_number(const struct broker_config *file, const struct znode_config *stored,
@@ -132,6 +130,12 @@ static int put(struct znode_config *z, const char *key, const char *value)
         return 0;
 }
 
+/* One broker that allows everything says nothing about the others, which may still enforce ACLs. */
+static bool waives_authorizer(const char *key, const char *value)
+{
+        return strcmp(key, AUTHORIZER) == 0 && value[0] == '\0';
+}
+
 int remembered_take_file(struct znode_config *stored, const struct broker_config *file, bool replaces)
 {
         int n_changed = 0;
@@ -145,7 +149,8 @@ int remembered_take_file(struct znode_config *stored, const struct broker_config
 
                 assert(row);
                 (void)config_row_text(row, file, text, sizeof(text));
-                if (!is_explicit(file, stored, key) || (old && (!replaces || strcmp(old, text) == 0)))
+                if (!is_explicit(file, stored, key) || waives_authorizer(key, text) ||
+                    (old && (!replaces || strcmp(old, text) == 0)))
                         continue;
                 if (put(stored, key, text) < 0)
                         return -ENOMEM;
@@ -182,7 +187,7 @@ int remembered_take_peer(struct znode_config *stored, const struct describe_conf
                 const char *old = key ? znode_config_get(stored, key) : NULL;
                 char text[TEXT_SIZE];
 
-                if (key && read_file_value(&peer->configs.items[i], text) &&
+                if (key && read_file_value(&peer->configs.items[i], text) && !waives_authorizer(key, text) &&
                     (!old || keeps_more(text, old)) && put(stored, key, text) < 0)
                         return -ENOMEM;
         }

@@ -186,14 +186,12 @@ class Acls(SecureCase):
             self.assertEqual(json.loads(zk.get("/kafka-acl/Group/stored")), {"version": 1, "acls": [
                 {"principal": "User:bob", "permissionType": "Allow", "operation": "Read", "host": "*"}]})
         broker = self.cluster[1]
-        broker.stop()
-        reconfigure(broker, {"authorizer.class.name": None})
-        broker.start(wait=False)
-        self.assertNotEqual(broker.process.wait(60), 0)
-        self.assertIn("the cluster enforces ACLs, but this broker's file lacks authorizer.class.name", broker.log)
         for authorizer, expected in (("", "authorizer.class.name"), ("AclAuthorizer", "User:bob")):
-            if broker.running():
-                broker.stop()
+            broker.stop()
+            reconfigure(broker, {"authorizer.class.name": None})
+            broker.start(wait=False)
+            self.assertNotEqual(broker.process.wait(60), 0)
+            self.assertIn("the cluster enforces ACLs, but this broker's file lacks authorizer.class.name", broker.log)
             reconfigure(broker, {"authorizer.class.name": authorizer})
             self.start_stopped()
             r = self.cluster.client("acls", "list")
