@@ -160,7 +160,7 @@ static const struct stop_request invalid_ask = {
 
 static bool is_authorized(const struct controller_result *reply)
 {
-        return reply->error == 0 && reply->http_status == 400;
+        return reply->reply.kind == RESPONSE_INVALID;
 }
 
 static void on_loaded_token(const struct controller_result *reply, void *userdata)

@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "base/slog.h"
 
-enum drain_hold_verdict drain_hold_judge(int64_t epoch, const struct drain_answer *a)
+enum drain_hold_verdict drain_hold_judge(int64_t epoch, const struct drain_reply *a)
 {
         if (a->zookeeper_down)
                 return DRAIN_HOLD_KEPT; /* from memory: nothing is known (L1) */
@@ -40,15 +40,15 @@ void drain_hold_end(struct drain_hold *h)
         h->watching = false;
 }
 
-static void on_answer(const struct drain_answer *a, const char *message, void *userdata)
+static void on_answer(const struct controller_result *res, void *userdata)
 {
         struct drain_hold *h = userdata;
         enum drain_hold_verdict verdict;
 
-        (void)message;
-        if (!a || !h->watching) /* nobody answers, or the broker is down: then it is as it was */
+        if (res->reply.kind != RESPONSE_OK ||
+            !h->watching) /* nobody answers, or the broker is down: then it is as it was */
                 return;
-        verdict = drain_hold_judge(h->epoch, a);
+        verdict = drain_hold_judge(h->epoch, &res->reply);
         h->watching = verdict == DRAIN_HOLD_KEPT;
         if (verdict == DRAIN_HOLD_LOST)
                 drain_run_lost(h->run);

@@ -23,4 +23,4 @@ void drain_hold_tick(struct drain_hold *h, struct drain_run *run);
 
 enum drain_hold_verdict { DRAIN_HOLD_KEPT, DRAIN_HOLD_OVER, DRAIN_HOLD_LOST };
 /* What the controller's answer means for an ended drain of the incarnation @epoch. Pure. */
-enum drain_hold_verdict drain_hold_judge(int64_t epoch, const struct drain_answer *a);
+enum drain_hold_verdict drain_hold_judge(int64_t epoch, const struct drain_reply *a);

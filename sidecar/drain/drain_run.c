@@ -14,7 +14,6 @@
 #include "drain/forecaster.h"
 #include "drain/host_survey.h"
 #include "drain/main_process.h"
-#include "drain/wait_progress.h"
 #include "stop/exit_log.h"
 
 #define ANY_ENDPOINT (-1)
@@ -50,9 +49,8 @@ struct drain_run {
         int64_t surveyed_ms; /* 0: never */
         int failed_surveys;
 
-        drain_query_fn query;
+        query_fn query;
         void *query_userdata;
-        bool no_broker;       /* by the last query */
         const char *query_id; /* as who drains under it; NULL: as somebody else */
 
         drain_run_fn on_change;
@@ -154,7 +152,7 @@ static bool perform(struct drain_run *run, const struct drain_effects *fx, struc
         if (fx->cancel_calls)
                 cancel_calls(run);
         if (fx->call != DRAIN_CALL_NONE && start_controller_call(run, fx->call) < 0) {
-                *ret_event = (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED, .endpoint = -1};
+                *ret_event = (struct drain_event){.type = DRAIN_EV_REPLY, .endpoint = -1};
                 failed = true;
         }
         if (fx->ask_broker) /* a failure leaves no broker_call, which is handled below */
@@ -214,7 +212,7 @@ static void resume_call(struct drain_run *run)
 {
         if (run->core.call != DRAIN_CALL_NONE && !run->controller_call &&
             start_controller_call(run, run->core.call) < 0)
-                feed(run, &(struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED, .endpoint = -1});
+                feed(run, &(struct drain_event){.type = DRAIN_EV_REPLY, .endpoint = -1});
 }
 
 static void on_surveyed(const struct host_report *report, void *userdata)
@@ -232,37 +230,6 @@ static void on_surveyed(const struct host_report *report, void *userdata)
 static void set_message(struct drain_run *run, const char *message)
 {
         text_copy(run->status.message, sizeof(run->status.message), message);
-}
-
-static void note_drain_answer(struct drain_run *run, const struct drain_answer *a, struct drain_event *ev)
-{
-        bool exists = a->state != CONTROLLER_NONE && a->state != CONTROLLER_STALE && a->drain_id[0] != '\0';
-
-        ev->type = DRAIN_EV_CONTROLLER_ANSWER;
-        ev->zookeeper_down = a->zookeeper_down;
-        ev->controller.state = a->state;
-        ev->controller.ours = strcmp(a->drain_id, run->core.request.drain_id) == 0;
-        ev->controller.epoch = a->epoch;
-        ev->controller.generation = a->generation;
-        ev->controller.remaining = a->remaining;
-        ev->controller.moved = a->moved;
-        ev->controller.rf1_led = a->rf1_led;
-        ev->controller.blocked = a->blocked_total;
-        /* The core has its own rule for a controller without ZooKeeper. */
-        if (a->ruling.decision == RULING_WAIT && !a->zookeeper_down &&
-            run->core.request.terms.force != FORCE_BY_OPERATOR)
-                ev->controller.needed = MAX(a->isr_needed, 1);
-        /* D1: the drain that is in progress is the one we wait for, whoever began it. */
-        if (exists && a->state != CONTROLLER_CANCELLED)
-                text_copy(run->core.request.drain_id, sizeof(run->core.request.drain_id), a->drain_id);
-        run->status.controller = a->controller;
-        run->status.slot = a->slot;
-        /* A drain that is requested again counts from zero, which must not erase the moves before it. */
-        if (a->forced.reported && a->forced.count >= run->status.forced.count)
-                run->status.forced = a->forced;
-        run->status.n_blocked = a->only_single && run->core.params.single == SINGLE_IGNORE ? 0 : a->n_blocked;
-        if (a->n_blocked > 0)
-                memcpy(run->status.blocked, a->blocked, a->n_blocked * sizeof(a->blocked[0]));
 }
 
 /* Where a redirect led is asked first from now on. */
@@ -293,76 +260,25 @@ static void note_host_ruling(struct drain_run *run, struct ruling ruling, struct
 /* The status keeps the reason why the drain has declined. */
 static void on_withdrawn(const struct controller_result *res, void *userdata)
 {
-        struct drain_event ev = {
-                .type = DRAIN_EV_CONTROLLER_REFUSAL, .endpoint = -1, .refusal = res->refusal};
-
-        if (res->error < 0)
-                ev.type = DRAIN_EV_CONTROLLER_FAILED;
-        else if (res->drain)
-                ev.type = DRAIN_EV_CONTROLLER_ANSWER;
-        feed(userdata, &ev);
-}
-
-static void note_followers(const struct drain_run *run, int32_t leaders, struct proof_event *ev)
-{
-        const struct drain_status *s = &run->status;
-        int64_t unreplicated = s->unreplicated.known ? s->unreplicated.n : PROOF_UNKNOWN;
-        /* A holder's own elections are measured, but they delay its followers and reach Metadata late. */
-        bool may_elect = s->slot.held && s->slot.broker == run->broker;
-
-        ev->source = PROOF_FOLLOWERS;
-        ev->leaders = leaders;
-        ev->unreplicated = may_elect ? 0 : unreplicated;
-}
-
-static bool shows_fencing(const struct drain_run *run, const struct controller_result *res)
-{
-        /* The driver also reports a fenced broker that still votes, or that has returned already. */
-        bool is_fenced = res->unknown_broker || res->losses.is_fenced;
-
-        /* A Stepdown broker counts what it abandons. */
-        return is_fenced && run->config->broker_kind == BROKER_KAFKA;
+        feed(userdata, &(struct drain_event){.type = DRAIN_EV_REPLY,
+                                             .endpoint = -1,
+                                             .reply = drain_reply_of(res->reply.kind)});
 }
 
 static void on_controller(const struct controller_result *res, void *userdata)
 {
-        struct drain_event ev = {
-                .endpoint = -1, .refusal = res->refusal, .ruling = res->ruling, .queue = res->queue};
+        struct drain_event ev = {.type = DRAIN_EV_REPLY, .endpoint = -1, .reply = res->reply};
         struct drain_run *run = userdata;
 
         set_message(run, res->message);
         run->has_cause = res->has_cause;
-        note_host_ruling(run, res->ruling, &ev);
-        run->status.queue = res->queue;
-        run->status.unreplicated = res->losses.unreplicated;
-        ev.proof.is_fenced = shows_fencing(run, res);
-        ev.proof.runs_unregistered = res->losses.runs_unregistered;
-        ev.proof.deleted_leaders = res->losses.deleted_leaders;
-        if (res->affected)
-                run->status.affected = *res->affected;
-        if (res->error < 0) {
-                ev.type = DRAIN_EV_CONTROLLER_FAILED;
-        } else if (res->drain) {
+        note_host_ruling(run, res->reply.ruling, &ev);
+        drain_status_note_reply(&run->status, &res->reply, res->details, run->core.params.single);
+        if (res->reply.kind == RESPONSE_OK)
                 ev.endpoint = learn_endpoint(run, res->base);
-                note_drain_answer(run, res->drain, &ev);
-                note_followers(run, res->drain->remaining, &ev.proof);
-        } else {
-                ev.type = DRAIN_EV_CONTROLLER_REFUSAL;
-                ev.zookeeper_down = res->zookeeper_down;
-                ev.controller.remaining = res->slot_held || res->unsafe ? res->remaining : DRAIN_UNKNOWN;
-                if (res->unsafe) {
-                        run->core.blocked = res->blocked_total;
-                        run->status.n_blocked = res->n_blocked;
-                        if (res->n_blocked > 0)
-                                memcpy(run->status.blocked, res->blocked,
-                                       res->n_blocked * sizeof(res->blocked[0]));
-                }
-
-                if (res->slot_held || res->unsafe) {
-                        run->status.slot = *res->slot;
-                        note_followers(run, res->remaining, &ev.proof);
-                        ev.ahead = wait_progress_of(res, &run->status.forecast);
-                }
+        if (drain_reply_waits(&res->reply)) {
+                ev.ahead = drain_reply_progress(&res->reply);
+                forecast_add_progress(&run->status.forecast, &ev.ahead);
         }
         feed(run, &ev);
 }
@@ -433,7 +349,7 @@ static struct node_probe probe_of(struct drain_run *run, const struct controller
         /* The main process of a Kafka unit may be a script, so that driver finds the node's process itself.
          */
         if (run->config->broker_kind == BROKER_KAFKA)
-                return res->raw->probe ? *res->raw->probe : (struct node_probe){0};
+                return res->probe ? *res->probe : (struct node_probe){0};
         return main_process_probe(run->core.request.main_pid, res->contact, &run->activity);
 }
 
@@ -541,19 +457,17 @@ void drain_run_refresh(struct drain_run *run)
 
 static int ask_query(struct drain_run *run);
 
-static void answer_query(struct drain_run *run, const struct drain_answer *a, const char *message)
-{
-        drain_query_fn fn = TAKE_PTR(run->query);
-
-        fn(a, message, run->query_userdata);
-}
-
 static void on_query(const struct controller_result *res, void *userdata)
 {
         struct drain_run *run = userdata;
+        query_fn fn = TAKE_PTR(run->query);
 
-        run->no_broker = res->unknown_broker;
-        answer_query(run, res->drain, res->drain ? "" : res->message);
+        fn(res, run->query_userdata);
+}
+
+static void fail_query(struct drain_run *run, const char *message)
+{
+        on_query(&(struct controller_result){.error = -EHOSTUNREACH, .message = message}, run);
 }
 
 static void on_query_broker(const struct controller_result *res, void *userdata)
@@ -563,7 +477,7 @@ static void on_query_broker(const struct controller_result *res, void *userdata)
         if (res->broker)
                 run->broker = res->broker->broker;
         if (!res->broker || ask_query(run) < 0)
-                answer_query(run, NULL, res->message);
+                fail_query(run, res->message);
 }
 
 static int ask_query(struct drain_run *run)
@@ -583,10 +497,10 @@ static void drop_query(struct drain_run *run)
         if (!run->query)
                 return;
         run->controller_call = query_cancel(run->controller_call);
-        answer_query(run, NULL, "superseded by a drain request");
+        fail_query(run, "superseded by a drain request");
 }
 
-int drain_run_query(struct drain_run *run, const char *renew, drain_query_fn fn, void *userdata)
+int drain_run_query(struct drain_run *run, const char *renew, query_fn fn, void *userdata)
 {
         int r;
 
@@ -599,11 +513,6 @@ int drain_run_query(struct drain_run *run, const char *renew, drain_query_fn fn,
         if (r < 0)
                 run->query = NULL;
         return r;
-}
-
-bool drain_run_found_no_broker(const struct drain_run *run)
-{
-        return run->no_broker;
 }
 
 int drain_run_send(struct drain_run *run, enum driver_op op, query_fn fn, void *userdata, struct query **ret)

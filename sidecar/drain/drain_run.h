@@ -39,13 +39,10 @@ void drain_run_undo(struct drain_run *run);        /* D2: give leadership back *
 void drain_run_broker_gone(struct drain_run *run); /* its process has ended */
 void drain_run_lost(struct drain_run *run);        /* an ended drain is kept by the controller no longer */
 /* Ask the controller once, at each endpoint in turn, how the drain stands. @renew: as who drains under that
- * id, which renews the lease of the slot (NULL: as somebody else); it must live until the answer. @fn gets
- * NULL and a message when nobody answers, or when a drain or an undo is asked for meanwhile. -EBUSY while a
+ * id, which renews the lease of the slot (NULL: as somebody else); it must live until the answer. @fn also
+ * gets RESPONSE_NONE when a drain or an undo is asked for meanwhile. -EBUSY while a
  * query or a drain is active. */
-typedef void (*drain_query_fn)(const struct drain_answer *a, const char *message, void *userdata);
-int drain_run_query(struct drain_run *run, const char *renew, drain_query_fn fn, void *userdata) must_check;
-/* Was the last query's answer that no broker is registered with the id? */
-bool drain_run_found_no_broker(const struct drain_run *run);
+int drain_run_query(struct drain_run *run, const char *renew, query_fn fn, void *userdata) must_check;
 /* Sends @op for the run's broker to its first endpoint. Cancel the call before freeing the run. */
 int drain_run_send(struct drain_run *run, enum driver_op op, query_fn fn, void *userdata, struct query **ret)
         must_check;

@@ -55,6 +55,10 @@ struct drain_status {
                                     default */
 };
 
+/* Keeps what a driver has reported, unless the state machine does. @details may be NULL without a response.
+ */
+void drain_status_note_reply(struct drain_status *s, const struct drain_reply *r,
+                             const struct drain_details *details, enum single_replica_policy single);
 /* Sets `exit` and `closed_exit` from @d. @failure: why the last request to the node itself has failed. */
 void drain_status_add_exit(struct drain_status *s, const struct drain *d, const char *failure,
                            int64_t now_ms);

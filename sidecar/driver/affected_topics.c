@@ -5,24 +5,28 @@
 #include "base/text.h"
 #include "base/util.h"
 
-static bool join_names(const json_t *list, char out[AFFECTED_NAMES_BYTES], int32_t *omitted)
+void affected_topics_add(struct affected_topics *t, const char *name, bool is_readable)
 {
-        size_t used = 0;
+        char *out = is_readable ? t->unwritable : t->unavailable;
+        size_t used = strlen(out);
 
-        out[0] = '\0';
+        if (used + strlen(name) + 2 > AFFECTED_NAMES_BYTES) {
+                t->omitted += t->omitted < INT32_MAX;
+                return;
+        }
+        if (used > 0)
+                out[used++] = ' ';
+        text_copy(out + used, AFFECTED_NAMES_BYTES - used, name);
+}
+
+static bool add_names(struct affected_topics *t, const json_t *list, bool is_readable)
+{
         for (size_t i = 0; i < json_array_size(list); i++) {
                 const char *name = json_string_value(json_array_get(list, i));
 
                 if (!name)
                         return false;
-                if (used + strlen(name) + 2 > AFFECTED_NAMES_BYTES) {
-                        *omitted += *omitted < INT32_MAX;
-                        continue;
-                }
-                if (used > 0)
-                        out[used++] = ' ';
-                text_copy(out + used, AFFECTED_NAMES_BYTES - used, name);
-                used += strlen(out + used);
+                affected_topics_add(t, name, is_readable);
         }
         return json_is_array(list);
 }
@@ -33,9 +37,10 @@ void affected_topics_from_json(const json_t *parent, struct affected_topics *ret
         json_int_t omitted = json_integer_value(json_object_get(o, "omitted"));
 
         ret->omitted = (int32_t)omitted;
+        ret->unavailable[0] = ret->unwritable[0] = '\0';
         ret->known = omitted >= 0 && omitted <= INT32_MAX &&
-                     join_names(json_object_get(o, "unavailable"), ret->unavailable, &ret->omitted) &&
-                     join_names(json_object_get(o, "unwritable"), ret->unwritable, &ret->omitted);
+                     add_names(ret, json_object_get(o, "unavailable"), false) &&
+                     add_names(ret, json_object_get(o, "unwritable"), true);
 }
 
 static json_t *split_names(const char *names)

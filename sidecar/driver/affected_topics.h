@@ -15,6 +15,8 @@ struct affected_topics {
         char unavailable[AFFECTED_NAMES_BYTES], unwritable[AFFECTED_NAMES_BYTES];
 };
 
+/* Adds @name to the unwritable or else the unavailable topics, or counts it if that list is full. */
+void affected_topics_add(struct affected_topics *t, const char *name, bool is_readable);
 /* Reads the member affected_topics of @parent. A missing or malformed member yields unknown. */
 void affected_topics_from_json(const json_t *parent, struct affected_topics *ret);
 /* The value of that member: JSON null if unknown, NULL if out of memory. */

@@ -341,22 +341,10 @@ static void read_broker(struct reader *r, const json_t *o, struct broker_doc *b)
 
 /* --- drains --- */
 
-static const char *const drain_states[N_CONTROLLER_DRAIN_STATES] = {
-        [CONTROLLER_NONE] = "none",
-        [CONTROLLER_DRAINING] = "draining",
-        [CONTROLLER_DRAINED] = "drained",
-        [CONTROLLER_INCOMPLETE] = "incomplete",
-        [CONTROLLER_STALE] = "stale",
-        [CONTROLLER_CANCELLED] = "cancelled",
-        [CONTROLLER_WAITING] = "waiting_for_slot",
-        [CONTROLLER_CLUSTER_STOP] = "cluster_stop",
-        [CONTROLLER_CLEARED] = "cleared",
-};
-
 static enum controller_drain_state read_drain_state(struct reader *r, const json_t *o)
 {
         for (enum controller_drain_state s = 0; s < N_CONTROLLER_DRAIN_STATES; s++)
-                if (json_has_text(o, "state", drain_states[s]))
+                if (json_has_text(o, "state", controller_state_name(s)))
                         return s;
         r->bad = true;
         return CONTROLLER_NONE;
@@ -384,53 +372,21 @@ static struct slot_info read_slot(const json_t *o)
         return r.bad ? (struct slot_info){0} : s;
 }
 
-static const struct affected_topics *read_affected(struct reader *r, const json_t *o)
+static void read_blocked(struct reader *r, const json_t *o, const char *reason_key, struct drain_details *d)
 {
-        struct affected_topics *t = arena_alloc(r->arena, 1, sizeof(*t));
+        int32_t partition = known_count(r, o, "partition");
+        const char *topic = text(r, o, "topic"), *reason = text(r, o, reason_key);
 
-        if (t)
-                affected_topics_from_json(o, t);
-        return t && t->known ? t : NULL;
-}
-
-static void read_blocked(struct reader *r, const json_t *o, const char *reason_key,
-                         struct blocked_partition *b)
-{
-        b->partition = known_count(r, o, "partition");
-        text_copy(b->topic, sizeof(b->topic), text(r, o, "topic"));
-        text_copy(b->reason, sizeof(b->reason), text(r, o, reason_key));
+        if (!r->bad)
+                drain_details_add(d, topic, partition, reason);
 }
 
 /* The list also has partitions that the broker only follows. */
-static void read_led(struct reader *r, const json_t *list, struct drain_answer *a)
+static void read_led(struct reader *r, const json_t *list, struct drain_details *d)
 {
-        struct blocked_partition *led = arena_alloc(r->arena, BLOCKED_MAX, sizeof(*led));
-
-        r->bad |= !led;
-        a->blocked = led;
-        for (size_t i = 0; led && i < json_array_size(list) && a->n_blocked < BLOCKED_MAX; i++)
+        for (size_t i = 0; i < json_array_size(list) && d->n_blocked < BLOCKED_MAX; i++)
                 if (!json_is_false(json_object_get(json_array_get(list, i), "leads")))
-                        read_blocked(r, json_array_get(list, i), "reason", &led[a->n_blocked++]);
-}
-
-/* A controller omits the ruling from a poll while it moves leaders, but reports the facts that can change
- * after its grant. They say nothing of the slot or the host, so they can delay a verdict, and never justify
- * one. */
-static struct ruling derive_ruling(const struct drain_answer *a)
-{
-        bool lacks_successor = a->state == CONTROLLER_INCOMPLETE && a->remaining > 0;
-        struct stop_facts facts = {0};
-
-        if (a->state != CONTROLLER_DRAINING && a->state != CONTROLLER_DRAINED &&
-            a->state != CONTROLLER_INCOMPLETE)
-                return (struct ruling){RULING_NONE, CAUSE_NONE, GAP_NONE};
-        if (a->isr_needed > 0 || lacks_successor)
-                facts.cure[CAUSE_REPLICAS] = STOP_WAIT_CATCH_UP;
-        else if (a->state != CONTROLLER_DRAINING || a->remaining == 0)
-                return (struct ruling){RULING_NONE, CAUSE_NONE, GAP_NONE};
-        else if (a->affected && a->affected->unwritable[0])
-                facts.cure[CAUSE_TOO_FEW_REPLICAS] = STOP_WAIT_NEVER;
-        return stop_ruling(&facts, (struct stop_policy){0});
+                        read_blocked(r, json_array_get(list, i), "reason", d);
 }
 
 struct record_count unreplicated_from_json(const json_t *o)
@@ -442,22 +398,10 @@ struct record_count unreplicated_from_json(const json_t *o)
                                      .n = MAX(n, INT64_C(0))};
 }
 
-int loss_report_from_json(const json_t *o, struct loss_report *ret)
+static void read_drain_state_and_counts(struct reader *r, const json_t *o, struct drain_report *report)
 {
-        struct reader r = {0};
-        const struct loss_report report = {.unreplicated = unreplicated_from_json(o),
-                                           .deleted_leaders = count_or_zero(&r, o, "deleted_leaders"),
-                                           .is_fenced = flag(&r, o, "fenced"),
-                                           .runs_unregistered = flag(&r, o, "runs_unregistered")};
+        struct drain_reply *a = &report->reply;
 
-        if (r.bad)
-                return -EBADMSG;
-        *ret = report;
-        return 0;
-}
-
-static void read_drain_answer(struct reader *r, const json_t *o, struct drain_answer *a)
-{
         a->state = read_drain_state(r, o);
         a->broker = known_count(r, o, "broker");
         /* Without a drain there is nothing to count. */
@@ -476,17 +420,31 @@ static void read_drain_answer(struct reader *r, const json_t *o, struct drain_an
         a->generation = number(r, o, "controller_epoch", INT64_MAX);
         text_copy(a->drain_id, sizeof(a->drain_id), text(r, o, "drain_id"));
         r->bad |= forced_moves_from_json(o, &a->forced) < 0;
-        read_led(r, member(r, o, "blocked", JSON_ARRAY), a);
-        if (a->n_blocked == 0)
-                read_led(r, member(r, o, "rf1", JSON_ARRAY), a);
-        a->only_single = a->remaining == 0 && a->n_blocked > 0;
-        a->zookeeper_down = blames_zookeeper(o);
+        read_led(r, member(r, o, "blocked", JSON_ARRAY), &report->details);
+        if (report->details.n_blocked == 0)
+                read_led(r, member(r, o, "rf1", JSON_ARRAY), &report->details);
         a->slot = read_slot(json_object_get(o, "slot"));
-        a->affected = read_affected(r, o);
-        a->queue = queue_from_json(json_object_get(o, "queue"));
-        a->ruling = ruling_from_json(o);
-        if (a->ruling.decision == RULING_NONE)
-                a->ruling = derive_ruling(a);
+}
+
+/* The status has decided already, so an invalid member counts as missing. */
+static void read_drain_wait(const json_t *o, bool for_slot, struct drain_report *report)
+{
+        const json_t *risks = json_object_get(o, "risks"), *list = json_object_get(risks, "list");
+        struct drain_reply *a = &report->reply;
+        struct reader r = {0};
+
+        a->ruling = ruling_of_refusal(a->ruling, for_slot);
+        a->slot = read_slot(json_object_get(o, "holder"));
+        a->blocked_total = count_or_zero(&r, risks, "waiting_for");
+        a->remaining = count(&r, o, "leaders_remaining");
+        reason_format(&report->message, "%s", text(&r, o, "message"));
+        for (size_t i = 0; i < json_array_size(list); i++) {
+                const json_t *item = json_array_get(list, i);
+
+                if (json_has_text(item, "risk", "unavailable") ||
+                    json_has_text(item, "risk", "below_min_isr"))
+                        read_blocked(&(struct reader){0}, item, "risk", &report->details);
+        }
 }
 
 static void read_own_status(struct reader *r, const json_t *o, struct broker_answer *a)
@@ -536,31 +494,6 @@ static void check_history(struct reader *r, const json_t *drains)
         }
 }
 
-static void read_refusal(struct reader *r, const json_t *o, struct refusal_doc *d)
-{
-        const json_t *risks = json_object_get(o, "risks"), *list = json_object_get(risks, "list");
-
-        text_copy(d->code, sizeof(d->code),
-                  blames_zookeeper(o) ? "zookeeper_unavailable" : text(r, o, "error"));
-        text_copy(d->message, sizeof(d->message), text(r, o, "message"));
-        d->holder = read_slot(json_object_get(o, "holder"));
-        d->affected = read_affected(r, o);
-        d->blocked_total = count_or_zero(r, risks, "waiting_for");
-        d->remaining = count(r, o, "leaders_remaining");
-        d->blocked.items = arena_alloc(r->arena, BLOCKED_MAX, sizeof(*d->blocked.items));
-        for (size_t i = 0; d->blocked.items && i < json_array_size(list) && d->blocked.n < BLOCKED_MAX; i++) {
-                const json_t *item = json_array_get(list, i);
-                struct reader one = {0};
-
-                if (!json_has_text(item, "risk", "unavailable") &&
-                    !json_has_text(item, "risk", "below_min_isr"))
-                        continue;
-                read_blocked(&one, item, "risk", &d->blocked.items[d->blocked.n]);
-                if (!one.bad)
-                        d->blocked.n++;
-        }
-}
-
 int slot_from_json(const json_t *o, struct slot_info *ret)
 {
         const json_t *slot = json_object_get(o, "slot");
@@ -605,8 +538,6 @@ int document_parse(enum driver_op op, const json_t *json, struct document *ret)
                 read_broker(&r, json, &ret->broker);
         else if (op == DRIVER_OWN_STATUS)
                 read_own_status(&r, json, &ret->own);
-        else if (driver_op_is_drain(op))
-                read_drain_answer(&r, json, &ret->drain);
         else if (driver_op_is_demotion(op))
                 read_demotion(&r, json, &ret->progress);
         else if (op == DRIVER_UPKEEP || op == DRIVER_WATCH)
@@ -622,15 +553,50 @@ int document_parse(enum driver_op op, const json_t *json, struct document *ret)
         return r.bad ? -EBADMSG : 0;
 }
 
-void document_parse_refusal(const json_t *json, struct document *ret)
+struct refusal_doc document_parse_refusal(int status, const json_t *json)
 {
-        memset(ret, 0, sizeof(*ret));
-        read_refusal(&(struct reader){.arena = &ret->arena}, json, &ret->refusal);
-        ret->refusal.ruling = ruling_from_json(json);
-        if (strcmp(ret->refusal.code, "slot_held") == 0 || strcmp(ret->refusal.code, "unsafe") == 0)
-                ret->refusal.ruling =
-                        ruling_of_refusal(ret->refusal.ruling, strcmp(ret->refusal.code, "unsafe") != 0);
-        ret->refusal.queue = queue_from_json(json_object_get(json, "queue"));
+        struct refusal_doc d = {.kind = response_of_status(status), .zookeeper_down = blames_zookeeper(json)};
+
+        text_copy(d.code, sizeof(d.code),
+                  d.zookeeper_down ? "zookeeper_unavailable" : json_get_text(json, "error"));
+        text_copy(d.message, sizeof(d.message), json_get_text(json, "message"));
+        if (status == DRIVER_UNKNOWN_BROKER && strcmp(d.code, "unknown_broker") == 0)
+                d.kind = RESPONSE_UNKNOWN_NODE;
+        else if (d.kind != RESPONSE_NONE && strcmp(d.code, "drain_ended") == 0)
+                d.kind = RESPONSE_UNDONE;
+        return d;
+}
+
+static void begin_drain_report(enum response_kind kind, const json_t *json, struct drain_report *ret)
+{
+        drain_report_init(ret, kind);
+        if (kind == RESPONSE_NONE)
+                return;
+        ret->reply.zookeeper_down = blames_zookeeper(json);
+        ret->reply.ruling = ruling_from_json(json);
+        ret->reply.queue = queue_from_json(json_object_get(json, "queue"));
+        affected_topics_from_json(json, &ret->details.affected);
+        reason_format(&ret->cause, "%s", json_get_text(json, "cause"));
+}
+
+void document_parse_drain(int status, const json_t *json, int32_t broker, struct drain_report *ret)
+{
+        const struct refusal_doc refusal = document_parse_refusal(status, json);
+        /* The broker already drains under another ID, and the caller joins that drain. */
+        bool joins = status == DRIVER_BUSY && json_get_text(json, "drain_id")[0];
+        bool for_slot = strcmp(refusal.code, "slot_held") == 0;
+        struct reader r = {.bad = !json};
+
+        if (status_is_success(status) || joins) {
+                begin_drain_report(RESPONSE_OK, json, ret);
+                read_drain_state_and_counts(&r, json, ret);
+                /* The counts of another broker say nothing of this one. */
+                if (!r.bad && ret->reply.broker == broker)
+                        return;
+        }
+        begin_drain_report(refusal.kind, json, ret);
+        if (refusal.kind == RESPONSE_WAIT && (for_slot || strcmp(refusal.code, "unsafe") == 0))
+                read_drain_wait(json, for_slot, ret);
 }
 
 void document_move(struct document *to, struct document *from)

@@ -14,10 +14,8 @@
 #include "stop/return_core.h"
 #include "stop/ruling_json.h"
 #include "stop/machine_core.h"
-#include "driver/affected_topics.h"
 #include "driver/driver.h"
 
-#define BLOCKED_MAX 100 /* entries kept of the list of partitions that stay */
 #define DOC_UNKNOWN (-1)
 #define DOC_LIST(type)                                                                                       \
         struct {                                                                                             \
@@ -146,60 +144,6 @@ struct broker_doc {
         struct doc_drain drain;
 };
 
-struct blocked_partition {
-        char topic[250];
-        int32_t partition;
-        char reason[64]; /* "no_other_in_sync_replica" … (D5) */
-};
-
-/* Who holds the cluster's drain slot (D3). */
-struct slot_info {
-        bool held;
-        enum stop_intent intent;
-        int32_t broker;
-        int64_t epoch, since_ms, expires_ms; /* wall clock */
-        char drain_id[DRAIN_TEXT_MAX], state[32];
-};
-
-/* Leader changes that did not wait for their successor. Only this release's controller reports them. */
-struct forced_moves {
-        bool reported;
-        int64_t count;
-        int64_t records_at_risk; /* DRAIN_UNKNOWN if an old leader did not say */
-};
-
-struct record_count {
-        bool known;
-        bool is_limit; /* the stop has its verdict, and loses no more than these */
-        int64_t n;
-};
-
-/* What a response to a drain operation reports of the broker's records, whether it succeeds or not. */
-struct loss_report {
-        struct record_count unreplicated; /* that no successor has yet */
-        int32_t deleted_leaders;
-        bool is_fenced, runs_unregistered;
-};
-
-struct drain_answer {
-        struct ruling ruling; /* for a stop now; derived here if the cluster gives none */
-        struct queue_report queue;
-        int32_t broker, controller; /* controller: -1 if not told */
-        int64_t epoch, generation;  /* DRAIN_UNKNOWN if not told */
-        int64_t first_epoch;        /* of a process that has registered again; otherwise 0 */
-        char drain_id[DRAIN_TEXT_MAX];
-        enum controller_drain_state state;
-        int32_t remaining, moved, rf1_led, blocked_total;
-        int32_t isr_needed;  /* followed partitions that are below min.insync.replicas without it (D4) */
-        bool zookeeper_down; /* the counts are from memory */
-        bool only_single;    /* nothing else is blocked: the list has what is led with one replica */
-        struct slot_info slot;
-        size_t n_blocked;
-        const struct blocked_partition *blocked;
-        const struct affected_topics *affected; /* NULL if not reported */
-        struct forced_moves forced;
-};
-
 struct broker_answer {
         int32_t broker, leaders, leaders_rf1, controller;
         int64_t epoch;                          /* DRAIN_UNKNOWN: not registered */
@@ -228,15 +172,11 @@ struct catch_up_doc {
         struct catch_up_forecast progress;
 };
 
-/* The body of an error response. */
+/* An error response. */
 struct refusal_doc {
-        struct ruling ruling;
-        struct queue_report queue;
+        enum response_kind kind;
+        bool zookeeper_down;
         char code[64], message[256];
-        struct slot_info holder;
-        const struct affected_topics *affected;     /* NULL if not reported */
-        DOC_LIST(struct blocked_partition) blocked; /* what an unsafe stop waits for */
-        int32_t blocked_total, remaining;
 };
 
 struct document {
@@ -246,22 +186,23 @@ struct document {
                 struct check_doc check;
                 struct cluster_doc cluster;
                 struct broker_doc broker;
-                struct drain_answer drain;
                 struct broker_answer own;
                 struct progress_doc progress;
                 struct catch_up_doc catch_up;
-                struct refusal_doc refusal;
         };
 };
 
 /* The JSON object in @body, or NULL. Duplicate members make it invalid. */
 json_t *document_load(const char *body, size_t len);
-/* Parses a successful response to @op, and keeps a reference to @json, which may be NULL. Lists that are only
- * displayed have no struct. -EBADMSG if anything is missing or has the wrong type or range, or out of memory;
- * *ret is then zeroed. */
+/* Parses a successful response to a query, and keeps a reference to @json, which may be NULL. Lists that are
+ * only displayed have no struct. -EBADMSG if anything is missing or has the wrong type or range, or out of
+ * memory; *ret is then zeroed. */
 int document_parse(enum driver_op op, const json_t *json, struct document *ret) must_check;
-/* Fills ret->refusal. The status has decided already, so an invalid member counts as missing. */
-void document_parse_refusal(const json_t *json, struct document *ret);
+/* Of a response that is no valid success. Its status decides, so an invalid member counts as missing. */
+struct refusal_doc document_parse_refusal(int status, const json_t *json);
+/* The admin API's response to a drain operation for @broker. It is RESPONSE_NONE if anything that a verdict
+ * rests on is missing or invalid. ret->message is set only if the stop waits. */
+void document_parse_drain(int status, const json_t *json, int32_t broker, struct drain_report *ret);
 /* Releases @to, and moves @from into it. If @from is NULL, @to stays zeroed. */
 void document_move(struct document *to, struct document *from);
 void document_done(struct document *d);
@@ -272,5 +213,3 @@ int slot_from_json(const json_t *o, struct slot_info *ret) must_check;
 int forced_moves_from_json(const json_t *o, struct forced_moves *ret) must_check;
 /* The same for `unreplicated_records`. */
 struct record_count unreplicated_from_json(const json_t *o);
-/* Every member is optional. -EBADMSG if one is invalid. */
-int loss_report_from_json(const json_t *o, struct loss_report *ret) must_check;

@@ -1,14 +1,15 @@
 /* The one interface to every kind of cluster: Stepdown, Apache Kafka and Redpanda.
  *
- * A request names an operation. Its reply is the status and JSON document that docs/reference/admin-api.md
- * defines for that operation, whichever protocol the driver speaks. So one parser validates every driver,
- * and --json has one format. Requests to one driver that change state take effect in order unless cancelled.
- * Call everything on the thread of the driver's loop. */
+ * A request names an operation. The reply to a drain operation is a struct drain_report. Any other reply is
+ * the status and JSON document that docs/reference/admin-api.md defines for that operation, whichever
+ * protocol the driver speaks, so that --json has one format. Requests to one driver that change state take
+ * effect in order unless cancelled. Call everything on the thread of the driver's loop. */
 #pragma once
 
 #include <errno.h>
 
 #include "base/stop_intent.h"
+#include "driver/drain_report.h"
 #include "stop/host_stop_core.h"
 #include "stop/wait_core.h"
 #include "io/http_client.h"
@@ -117,6 +118,17 @@ struct driver_config { /* copied when the driver opens */
         struct wait_budgets budgets; /* Kafka */
 };
 
+/* It is valid until the callback returns. */
+struct driver_reply {
+        /* Its `url` is empty if the driver does not pass a response of the admin API on. A drain operation
+         * then has no status and no body. */
+        struct http_reply http;
+        struct drain_report *drain;     /* of a drain operation, unless `http` has an error */
+        const struct node_probe *probe; /* of a failure, if the driver has examined its node itself */
+};
+
+typedef void (*driver_reply_fn)(const struct driver_reply *r, void *userdata);
+
 struct driver_ops;
 
 struct driver {
@@ -128,7 +140,7 @@ struct driver_call {
 };
 
 /* Only driver/query.c calls these. `call` reports once, later, unless it is cancelled; `close` cancels all
- * calls. In the reply, `url` is empty if the driver composed the document itself. */
+ * calls. */
 struct driver_ops {
         const char *name;
         unsigned caps;
@@ -137,8 +149,8 @@ struct driver_ops {
                     struct driver **ret);
         void (*close)(struct driver *d);
         int (*identify)(struct driver *d, const struct http_identity *who);
-        int (*call)(struct driver *d, const struct driver_request *request, http_reply_fn fn, void *userdata,
-                    struct driver_call **ret);
+        int (*call)(struct driver *d, const struct driver_request *request, driver_reply_fn fn,
+                    void *userdata, struct driver_call **ret);
         void (*cancel)(struct driver_call *call);
 };
 
@@ -147,5 +159,8 @@ extern const struct driver_ops *const stepdown_driver, *const kafka_driver, *con
 const struct driver_ops *driver_of(enum broker_kind kind);
 bool driver_has(enum broker_kind kind, enum driver_cap cap);
 
+bool status_is_success(int status);
+/* What an HTTP status means, as far as the status alone shows. */
+enum response_kind response_of_status(int status);
 /* The admin API's body for DRIVER_DRAIN_START, or NULL if out of memory; free() it. */
 char *api_format_ask(const struct stop_request *ask);

@@ -1,5 +1,6 @@
 #include "driver/query.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -42,82 +43,16 @@ static void base_of(const char *url, char *out, size_t size)
         out[len] = '\0';
 }
 
-static bool is_success(int status)
-{
-        return status >= DRIVER_OK && status <= 202;
-}
-
 static bool read_document(const struct query *q, struct document *d, struct controller_result *r)
 {
-        bool of_drain = driver_op_is_drain(q->request.op);
-        /* The broker already drains under another ID, and the caller joins that drain. */
-        bool joins = of_drain && r->http_status == DRIVER_BUSY && json_get_text(r->json, "drain_id")[0];
-
-        if (!is_success(r->http_status) && !joins)
-                return false;
-        if (document_parse(q->request.op, r->json, d) < 0)
-                return false;
-        if (of_drain && d->drain.broker != q->request.broker)
+        if (!status_is_success(r->http_status) || document_parse(q->request.op, r->json, d) < 0)
                 return false;
         if (q->policy.accept && !q->policy.accept(d, q->userdata))
                 return false;
         r->doc = d;
-        if (of_drain) {
-                r->drain = &d->drain;
-                r->ruling = d->drain.ruling;
-                r->queue = d->drain.queue;
-                r->affected = d->drain.affected;
-        } else if (q->request.op == DRIVER_OWN_STATUS) {
+        if (q->request.op == DRIVER_OWN_STATUS)
                 r->broker = &d->own;
-        }
         return true;
-}
-
-static enum drain_refusal refusal_of(int status)
-{
-        switch (status) {
-        case 400:
-                return REFUSAL_INVALID;
-        case 401:
-        case DRIVER_DENIED:
-                return REFUSAL_DENIED;
-        case DRIVER_UNKNOWN_BROKER:
-                return REFUSAL_UNKNOWN_NODE;
-        case DRIVER_BUSY:
-                return REFUSAL_BUSY;
-        case DRIVER_ENDED:
-                return REFUSAL_STALE;
-        case DRIVER_WAIT:
-                return REFUSAL_WAIT;
-        default:
-                return REFUSAL_UNAVAILABLE;
-        }
-}
-
-static void read_refusal(const struct refusal_doc *d, struct controller_result *r)
-{
-        int status = r->http_status;
-
-        r->rejected =
-                status == 400 || status == 401 || status == DRIVER_DENIED || status == DRIVER_UNSUPPORTED;
-        r->unknown_broker = status == DRIVER_UNKNOWN_BROKER && strcmp(d->code, "unknown_broker") == 0;
-        r->zookeeper_down = strcmp(d->code, "zookeeper_unavailable") == 0;
-        r->refusal = strcmp(d->code, "drain_ended") == 0 ? REFUSAL_UNDONE : refusal_of(status);
-        r->slot_held = strcmp(d->code, "slot_held") == 0;
-        r->unsafe = strcmp(d->code, "unsafe") == 0;
-        r->slot = &d->holder;
-        r->ruling = d->ruling;
-        r->queue = d->queue;
-        if (r->slot_held || r->unsafe) {
-                r->affected = d->affected;
-                r->blocked = d->blocked.items;
-                r->n_blocked = d->blocked.n;
-                r->blocked_total = d->blocked_total;
-                r->remaining = d->remaining;
-        }
-        /* Any web server returns 404. Only the API's own error code shows that the broker is unknown. */
-        if (status == DRIVER_UNKNOWN_BROKER && !r->unknown_broker)
-                r->error = -EBADMSG;
 }
 
 static void explain_failure(enum driver_op op, const struct controller_result *r, const struct refusal_doc *d,
@@ -132,9 +67,9 @@ static void explain_failure(enum driver_op op, const struct controller_result *r
                                r->raw->detail[0] ? ": " : "", r->raw->detail);
         else if (r->raw->error < 0)
                 (void)snprintf(out, MESSAGE_SIZE, "%.150s%s%s", url, colon, r->raw->detail);
-        else if (is_success(r->http_status))
+        else if (status_is_success(r->http_status))
                 (void)snprintf(out, MESSAGE_SIZE, "%.150s%sunexpected response", url, colon);
-        else if (!url[0] || r->slot_held || r->unsafe)
+        else if (!url[0])
                 text_copy(out, MESSAGE_SIZE, d->message);
         else if (brief)
                 (void)snprintf(out, MESSAGE_SIZE, "%s returned %d %s%s%s", r->base, r->http_status, d->code,
@@ -145,35 +80,52 @@ static void explain_failure(enum driver_op op, const struct controller_result *r
 }
 
 /* @r points into @d and @message afterwards. */
-static void read_result(const struct query *q, struct document *d, char message[MESSAGE_SIZE],
+static void read_query(const struct query *q, struct document *d, char message[MESSAGE_SIZE],
+                       struct controller_result *r)
+{
+        struct refusal_doc refusal = {0};
+
+        if (r->error == 0 && read_document(q, d, r)) {
+                r->reply.kind = RESPONSE_OK;
+                return;
+        }
+        if (r->error == 0)
+                refusal = document_parse_refusal(r->http_status, r->json);
+        r->reply.kind = refusal.kind;
+        r->reply.zookeeper_down = refusal.zookeeper_down;
+        explain_failure(q->request.op, r, &refusal, message);
+}
+
+/* Only the admin API's errors come without a message, which then names the endpoint and its status. */
+static void explain_status(enum driver_op op, const struct controller_result *r, char message[MESSAGE_SIZE])
+{
+        json_auto_t *json = document_load(r->raw->body, r->raw->body_len);
+        const struct refusal_doc refusal = document_parse_refusal(r->http_status, json);
+
+        explain_failure(op, r, &refusal, message);
+}
+
+/* @r points into @report and @message afterwards. */
+static void read_report(const struct query *q, struct drain_report *report, char message[MESSAGE_SIZE],
                         struct controller_result *r)
 {
-        const char *cause = json_get_text(r->json, "cause");
+        enum response_kind kind = report->reply.kind;
 
-        /* A response that garbles what is at risk must not pass for one that reports no risk. */
-        if (driver_op_is_drain(q->request.op) && r->json && loss_report_from_json(r->json, &r->losses) < 0)
-                r->error = -EBADMSG;
-        if (r->error < 0 || !read_document(q, d, r)) {
-                document_done(d);
-                document_parse_refusal(r->json, d);
-                if (r->error == 0 && is_success(r->http_status))
-                        r->error = -EBADMSG;
-                else if (r->error == 0)
-                        read_refusal(&d->refusal, r);
-                explain_failure(q->request.op, r, &d->refusal, message);
-        }
-        if (!cause[0] && r->drain && r->ruling.decision == RULING_GO)
-                cause = stop_gap_text(r->ruling.gap) ?: "";
-        if (!cause[0] || !driver_op_is_drain(q->request.op))
-                return;
-        r->has_cause = r->slot_held || r->unsafe || r->drain;
-        if (r->has_cause || r->http_status == DRIVER_DENIED)
-                text_copy(message, MESSAGE_SIZE, cause);
+        drain_report_complete(report);
+        r->reply = report->reply;
+        r->details = &report->details;
+        r->has_cause = report->cause.text[0] && (kind == RESPONSE_OK || drain_reply_waits(&r->reply));
+        if (r->has_cause || (report->cause.text[0] && kind == RESPONSE_DENIED))
+                text_copy(message, MESSAGE_SIZE, report->cause.text);
+        else if (report->message.text[0] || r->http_status == 0)
+                text_copy(message, MESSAGE_SIZE, report->message.text);
+        else if (kind != RESPONSE_OK)
+                explain_status(q->request.op, r, message);
 }
 
 /* --- the walk --- */
 
-static void on_reply(const struct http_reply *reply, void *userdata);
+static void on_reply(const struct driver_reply *reply, void *userdata);
 
 static int attempt(struct query *q)
 {
@@ -190,21 +142,23 @@ static int on_retry(struct loop *l, void *userdata)
 
         (void)l;
         if (r < 0)
-                on_reply(&(struct http_reply){.error = r, .detail = "cannot send the request", .body = ""},
-                         userdata);
+                on_reply(
+                        &(struct driver_reply){
+                                .http = {.error = r, .detail = "cannot send the request", .body = ""}},
+                        userdata);
         return 0;
 }
 
 /* Every endpoint leads to the same controller, so none would change its decision. */
 static bool is_final(const struct query *q, const struct controller_result *r)
 {
-        if (r->doc || r->unknown_broker)
+        if (r->reply.kind == RESPONSE_OK || r->reply.kind == RESPONSE_UNKNOWN_NODE)
                 return true;
         if (r->rejected)
                 return q->policy.rejection_is_final;
-        if (r->error < 0 || r->zookeeper_down)
+        if (r->error < 0 || r->reply.zookeeper_down)
                 return false;
-        return driver_op_is_drain(q->request.op) && r->http_status < 500;
+        return driver_op_is_drain(q->request.op) && r->reply.kind != RESPONSE_UNAVAILABLE;
 }
 
 /* During an election a broker reports that it has no controller, or redirects to the previous one. */
@@ -212,7 +166,7 @@ static bool suggests_election(const struct query *q, const struct controller_res
 {
         if (r->raw->error < 0)
                 return r->base[0] && strcmp(r->base, q->request.endpoint) != 0;
-        return r->http_status == DRIVER_WAIT || r->http_status >= 500;
+        return r->reply.kind == RESPONSE_WAIT || r->reply.kind == RESPONSE_UNAVAILABLE;
 }
 
 /* Returns whether another attempt follows. */
@@ -242,9 +196,11 @@ static bool continue_walk(struct query *q, const struct controller_result *r)
         return true;
 }
 
-static void on_reply(const struct http_reply *reply, void *userdata)
+static void on_reply(const struct driver_reply *from_driver, void *userdata)
 {
-        json_auto_t *json = reply->error == 0 ? document_load(reply->body, reply->body_len) : NULL;
+        const struct http_reply *reply = &from_driver->http;
+        json_auto_t *json =
+                reply->error == 0 && !from_driver->drain ? document_load(reply->body, reply->body_len) : NULL;
         cleanup_with(document_done) struct document d = {0};
         char base[ENDPOINT_SIZE], message[MESSAGE_SIZE] = "";
         struct controller_result r = {.error = reply->error,
@@ -253,12 +209,21 @@ static void on_reply(const struct http_reply *reply, void *userdata)
                                       .message = message,
                                       .base = base,
                                       .raw = reply,
+                                      .probe = from_driver->probe,
+                                      .reply = drain_reply_of(RESPONSE_NONE),
                                       .json = json};
         struct query *q = userdata;
 
         q->call = NULL;
         base_of(reply->url ?: "", base, sizeof(base));
-        read_result(q, &d, message, &r);
+        assert(reply->error < 0 || driver_op_is_drain(q->request.op) == (from_driver->drain != NULL));
+        if (from_driver->drain)
+                read_report(q, from_driver->drain, message, &r);
+        else
+                read_query(q, &d, message, &r);
+        if (r.error == 0 && r.reply.kind == RESPONSE_NONE)
+                r.error = -EBADMSG;
+        r.rejected = response_is_rejection(r.reply.kind) || r.http_status == DRIVER_UNSUPPORTED;
         if (q->walks && continue_walk(q, &r))
                 return;
         if (reply->error < 0 && q->heard[0])

@@ -20,34 +20,25 @@ struct querier {
 
 struct controller_result {
         int error;       /* -errno without a response; -EBADMSG if the response is invalid */
-        int http_status; /* 0 without a response */
+        int http_status; /* 0 without a response, and for a drain operation unless the admin API has responded
+                          */
         enum contact contact;
         const char *message; /* why it failed; "" after a success, unless has_cause is set */
         bool has_cause; /* the message is a reason to wait that no other member shows, or the gap in a verdict
                          */
-        const char *base;             /* the endpoint that responded, after redirects */
-        const struct http_reply *raw; /* for passing the body on unchanged */
-        const json_t *json;           /* NULL unless the body is a JSON object */
+        const char *base;               /* the endpoint that responded, after redirects */
+        const struct http_reply *raw;   /* for passing the body on unchanged */
+        const struct node_probe *probe; /* see struct driver_reply */
+        const json_t *json;             /* NULL unless a query's body is a JSON object */
 
-        /* Of a drain operation, whether it has succeeded or not; zeroed if none was reported. */
-        struct ruling ruling;
-        struct queue_report queue;
-        struct loss_report losses;
+        struct drain_reply reply;            /* a query sets only `kind` and `zookeeper_down` */
+        const struct drain_details *details; /* NULL unless a drain operation has a response */
 
-        /* NULL unless the request succeeded. */
+        /* NULL unless a query has succeeded. */
         struct document *doc;               /* document_move() keeps it beyond the callback */
-        const struct drain_answer *drain;   /* of a drain operation; it may have another drain's ID */
         const struct broker_answer *broker; /* of DRIVER_OWN_STATUS */
 
-        /* Error responses. */
-        enum drain_refusal refusal;
-        bool rejected; /* for its form or its credentials, so waiting does not help */
-        bool unknown_broker, zookeeper_down, slot_held, unsafe;
-        const struct slot_info *slot;
-        const struct affected_topics *affected;  /* also of a drain; NULL if not reported */
-        const struct blocked_partition *blocked; /* what an unsafe stop waits for */
-        size_t n_blocked;
-        int32_t blocked_total, remaining;
+        bool rejected; /* for its form, its credentials or its operation, so waiting does not help */
 };
 
 /* @r is valid until this returns. It may send and cancel queries, but must not free the querier. */

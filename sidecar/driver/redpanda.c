@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/json_get.h"
+#include "base/text.h"
 #include "stop/ruling_json.h"
 #include "driver/worker.h"
 
@@ -87,6 +88,10 @@ static int expect_success(struct redpanda *p, int r)
                 return r;
         if (p->status == 404)
                 return unknown(p, "HTTP 404: this is not Redpanda's admin API");
+        if (p->reply->drain)
+                return replied(worker_refuse(p->reply, response_of_status(p->status), "%s returned %d: %s",
+                                             p->request->endpoint, p->status,
+                                             json_get_text(p->body, "message")));
         return replied(worker_reject(p->reply, p->status, "redpanda", "%s returned %d: %s",
                                      p->request->endpoint, p->status, json_get_text(p->body, "message")));
 }
@@ -138,13 +143,18 @@ static int32_t leaders_of(const json_t *broker)
         return json_is_true(json_object_get(status, "finished")) ? 0 : number(status, "eligible");
 }
 
-static const char *drain_state(const json_t *broker)
+static enum controller_drain_state drain_state(const json_t *broker)
 {
         if (!in_maintenance(broker))
-                return "none";
+                return CONTROLLER_NONE;
         return json_is_true(json_object_get(json_object_get(broker, "maintenance_status"), "finished"))
-                       ? "drained"
-                       : "draining";
+                       ? CONTROLLER_DRAINED
+                       : CONTROLLER_DRAINING;
+}
+
+static const char *drain_state_name(const json_t *broker)
+{
+        return controller_state_name(drain_state(broker));
 }
 
 /* Only the list of brokers has this member. */
@@ -170,15 +180,10 @@ static int32_t holder(const struct redpanda *p)
         return -1;
 }
 
-static json_t *holder_json(const struct redpanda *p)
-{
-        return holder(p) < 0 ? json_null()
-                             : json_pack("{s:i, s:s}", "broker", holder(p), "state", "draining");
-}
-
 static json_t *holders_json(const struct redpanda *p)
 {
-        return holder(p) < 0 ? json_array() : json_pack("[o]", holder_json(p));
+        return holder(p) < 0 ? json_array()
+                             : json_pack("[{s:i, s:s}]", "broker", holder(p), "state", "draining");
 }
 
 /* Older releases have only the list. */
@@ -242,7 +247,7 @@ static int load_brokers(struct redpanda *p)
         if (r == 0 && !json_is_array(p->brokers))
                 return unknown(p, "invalid Redpanda admin API response");
         if (r == 0 && p->broker >= 0 && !listed(p, p->broker))
-                return replied(worker_reject(p->reply, DRIVER_UNKNOWN_BROKER, "unknown_broker",
+                return replied(worker_refuse(p->reply, RESPONSE_UNKNOWN_NODE,
                                              "the cluster has no broker %" PRId32, p->broker));
         return r;
 }
@@ -305,26 +310,41 @@ static bool stops_dead_broker(const struct redpanda *p)
         return p->ruling.cause == CAUSE_OFFLINE && ask && ask->before_stop && !p->request->attempt.renew_only;
 }
 
-static int respond_drain(struct redpanda *p, const char *state, int32_t remaining, bool unsafe)
+static int respond_drain(struct redpanda *p, enum controller_drain_state state, int32_t remaining,
+                         bool unsafe)
 {
         const struct stop_request *ask = p->request->ask;
+        struct drain_reply *r = &p->reply->drain->reply;
 
+        drain_report_init(p->reply->drain, RESPONSE_OK);
+        r->ruling = p->ruling;
+        r->state = state;
+        r->broker = p->broker;
+        r->remaining = r->blocked_total = remaining;
+        r->isr_needed = unsafe;
         /* The mode has no ID, so every client regards it as its own drain. */
-        return worker_respond(
-                p->reply, DRIVER_OK,
-                ruling_add_json(json_pack("{s:i, s:s, s:s, s:i, s:i, s:i}", "broker", p->broker, "drain_id",
-                                          ask ? ask->drain_id : "", "state", state, "leaders_remaining",
-                                          remaining, "blocked_total", remaining, "isr_needed", (int)unsafe),
-                                p->ruling));
+        text_copy(r->drain_id, sizeof(r->drain_id), ask ? ask->drain_id : "");
+        return 0;
 }
 
-/* @cause may be NULL. */
-static int respond_wait(struct redpanda *p, const char *code, const char *message, const char *cause)
+static int respond_wait(struct redpanda *p, bool for_slot)
 {
-        return worker_respond(p->reply, DRIVER_WAIT,
-                              ruling_add_json(json_pack("{s:s, s:s, s:s*, s:o}", "error", code, "message",
-                                                        message, "cause", cause, "holder", holder_json(p)),
-                                              p->ruling));
+        struct drain_report *report = p->reply->drain;
+
+        drain_report_init(report, RESPONSE_WAIT);
+        report->reply.ruling = ruling_of_refusal(p->ruling, for_slot);
+        if (holder(p) >= 0)
+                report->reply.slot = (struct slot_info){.held = true,
+                                                        .intent = STOP_INTENT_UNDECIDED,
+                                                        .broker = holder(p),
+                                                        .epoch = DRAIN_UNKNOWN,
+                                                        .state = "draining"};
+        reason_format(&report->message, "%s",
+                      for_slot ? "another broker is in maintenance mode"
+                               : stop_cause_text(CAUSE_CLUSTER_HEALTH));
+        if (!for_slot)
+                report->cause = p->risk;
+        return 0;
 }
 
 static int report_drain(struct redpanda *p)
@@ -340,11 +360,11 @@ static int report_drain(struct redpanda *p)
         /* Right after a start request the mode may not have been applied yet. */
         p->seen = in_maintenance(own);
         if (!p->seen)
-                return respond_drain(p, cancelled ? "cancelled" : "none", 0, false);
+                return respond_drain(p, cancelled ? CONTROLLER_CANCELLED : CONTROLLER_NONE, 0, false);
         if (leaders_of(own) < 0)
                 return unknown(p, "the broker has not started transferring leadership");
         unsafe = p->ruling.decision != RULING_GO;
-        return respond_drain(p, unsafe && leaders_of(own) == 0 ? "incomplete" : drain_state(own),
+        return respond_drain(p, unsafe && leaders_of(own) == 0 ? CONTROLLER_INCOMPLETE : drain_state(own),
                              leaders_of(own), unsafe);
 }
 
@@ -353,7 +373,7 @@ static int poll_drain(struct redpanda *p)
         int r = rule(p);
 
         if (r == 0 && stops_dead_broker(p))
-                return respond_drain(p, "cleared", 0, false);
+                return respond_drain(p, CONTROLLER_CLEARED, 0, false);
         return r < 0 ? r : report_drain(p);
 }
 
@@ -362,7 +382,7 @@ static int wait_for_holder(struct redpanda *p)
 {
         if (p->ruling.decision == RULING_GO)
                 p->ruling = (struct ruling){RULING_WAIT, CAUSE_SLOT_HELD, GAP_NO_SLOT};
-        return replied(respond_wait(p, "slot_held", "another broker is in maintenance mode", NULL));
+        return replied(respond_wait(p, true));
 }
 
 static int enter_maintenance(struct redpanda *p)
@@ -377,7 +397,7 @@ static int enter_maintenance(struct redpanda *p)
         if (r == 0)
                 r = set_maintenance(p, "PUT", p->broker);
         if (r == 0 && rejected_with(p, 400, "single node"))
-                return replied(respond_drain(p, "cluster_stop", 0, false));
+                return replied(respond_drain(p, CONTROLLER_CLUSTER_STOP, 0, false));
         if (r == 0 && rejected_with(p, 400, "invalid state transition"))
                 return wait_for_holder(p);
         return expect_success(p, r);
@@ -390,36 +410,43 @@ static int start_drain(struct redpanda *p)
 
         if (ask->cluster_stop) {
                 p->ruling.decision = RULING_GO; /* the operator has given up availability */
-                return respond_drain(p, "cluster_stop", 0, false);
+                return respond_drain(p, CONTROLLER_CLUSTER_STOP, 0, false);
         }
         r = rule(p);
         if (r == 0 && stops_dead_broker(p))
-                return respond_drain(p, "cleared", 0, false);
+                return respond_drain(p, CONTROLLER_CLEARED, 0, false);
         if (r == 0 && holder(p) < 0 && p->ruling.decision != RULING_GO)
-                return respond_wait(p, "unsafe", stop_cause_text(CAUSE_CLUSTER_HEALTH), p->risk.text);
+                return respond_wait(p, false);
         if (r == 0)
                 r = enter_maintenance(p);
         return r < 0 ? r : report_drain(p);
 }
 
-static int undo_drain(struct redpanda *p)
+static int leave_maintenance(struct redpanda *p)
 {
-        int r;
+        int r = load_brokers(p);
 
-        r = load_brokers(p);
         if (r == 0 && json_array_size(p->brokers) > 1) /* a single node rejects the request */
                 r = expect_success(p, set_maintenance(p, "DELETE", p->broker));
-        if (r < 0)
-                return r;
-        p->seen = false;
-        return respond_drain(p, "none", 0, false);
+        if (r == 0)
+                p->seen = false;
+        return r;
+}
+
+static int undo_drain(struct redpanda *p)
+{
+        int r = leave_maintenance(p);
+
+        return r < 0 ? r : respond_drain(p, CONTROLLER_NONE, 0, false);
 }
 
 static int restarted(struct redpanda *p)
 {
         int r = p->broker < 0 ? find_local_broker(p) : 0;
 
-        return r < 0 ? r : undo_drain(p);
+        if (r == 0)
+                r = leave_maintenance(p);
+        return r < 0 ? r : worker_respond(p->reply, DRIVER_OK, json_pack("{s:i}", "broker", p->broker));
 }
 
 /* --- queries --- */
@@ -447,7 +474,7 @@ static json_t *member_json(const json_t *b)
 
         return json_pack("{s:i, s:s, s:i, s:s, s:b, s:s, s:o, s:n}", "id", number(b, "node_id"), "host",
                          host ? host : "", "port", MAX(number(b, "internal_rpc_port"), 0), "admin", "",
-                         "draining", in_maintenance(b), "drain_state", drain_state(b), "leaders",
+                         "draining", in_maintenance(b), "drain_state", drain_state_name(b), "leaders",
                          known(leaders_of(b)), "replicas");
 }
 
@@ -490,7 +517,7 @@ static int broker(struct redpanda *p)
                                         "registered", is_alive(b), "is_controller", controller == p->broker,
                                         "controller", controller, "controller_available", controller >= 0,
                                         "caught_up", is_alive(b) && under_replicated(p) == 0, "catching_up",
-                                        "drain", "state", drain_state(b)));
+                                        "drain", "state", drain_state_name(b)));
 }
 
 static int check(struct redpanda *p)
@@ -510,9 +537,9 @@ static int check(struct redpanda *p)
                             : json_array();
         body = json_pack("{s:i, s:b, s:{}, s:{}, s:o, s:s, s:o, s:b, s:b}", "broker", p->broker, "safe",
                          stop_is_harmless(&facts), "risks", "estimate", "conditions", conditions,
-                         "drain_state", drain_state(listed(p, p->broker)), "slot_holders", holders_json(p),
-                         "waits_for_slot", stop_waits_for_slot(&facts), "controller_available",
-                         number(p->health, "controller_id") >= 0);
+                         "drain_state", drain_state_name(listed(p, p->broker)), "slot_holders",
+                         holders_json(p), "waits_for_slot", stop_waits_for_slot(&facts),
+                         "controller_available", number(p->health, "controller_id") >= 0);
         return worker_respond(p->reply, DRIVER_OK,
                               ruling_add_json(body, stop_ruling(&facts, (struct stop_policy){0})));
 }

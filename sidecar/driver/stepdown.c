@@ -9,7 +9,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "client/kclient.h"
-#include "driver/driver.h"
+#include "driver/documents.h"
 #include "driver/endpoints.h"
 #include "wire/api_versions.h"
 
@@ -36,7 +36,9 @@ struct call {
         struct kclient *probe;
         int endpoint; /* -1: not tracked */
         char url[URL_SIZE], detail[256];
-        http_reply_fn fn;
+        int32_t broker;
+        struct drain_report *drain; /* NULL for a query */
+        driver_reply_fn fn;
         void *userdata;
 };
 
@@ -140,19 +142,27 @@ static void cancel(struct driver_call *base)
         list_remove(&call->node);
         (void)http_call_cancel(call->http);
         (void)kclient_free(call->probe);
+        free(call->drain);
         free(call);
 }
 
 static void deliver(struct call *call, const struct http_reply *reply)
 {
-        struct http_reply named = *reply;
+        struct driver_reply named = {.http = *reply};
 
         if (reply->error < 0 && call->endpoint >= 0 &&
             call->driver->listeners[call->endpoint] == LISTENER_KAFKA)
-                named.detail = "this is a Kafka listener, not an admin API; for Apache Kafka use "
-                               "--bootstrap-server, or broker.kind: kafka";
+                named.http.detail = "this is a Kafka listener, not an admin API; for Apache Kafka use "
+                                    "--bootstrap-server, or broker.kind: kafka";
+        if (reply->error == 0 && call->drain) {
+                json_auto_t *json = document_load(reply->body, reply->body_len);
+
+                document_parse_drain(reply->status, json, call->broker, call->drain);
+                named.drain = call->drain;
+        }
         list_remove(&call->node);
         call->fn(&named, call->userdata);
+        free(call->drain);
         free(call);
 }
 
@@ -209,28 +219,32 @@ static void on_reply(const struct http_reply *reply, void *userdata)
                 deliver(call, reply);
 }
 
-static int start(struct driver *base, const struct driver_request *q, http_reply_fn fn, void *userdata,
+static int start(struct driver *base, const struct driver_request *q, driver_reply_fn fn, void *userdata,
                  struct driver_call **ret)
 {
         struct stepdown *d = container_of(base, struct stepdown, base);
         bool has_body = q->op == DRIVER_DRAIN_START || q->op == DRIVER_DEMOTE;
         cleanup_with(freep) char *body = has_body ? format_body(q) : NULL;
         cleanup_with(freep) struct call *call = malloc(sizeof(*call));
+        cleanup_with(freep) struct drain_report *drain =
+                driver_op_is_drain(q->op) ? malloc(sizeof(*drain)) : NULL;
         int r;
 
         if (!routes[q->op].method)
                 return -EINVAL;
-        if (!call || (has_body && !body))
+        if (!call || (has_body && !body) || (driver_op_is_drain(q->op) && !drain))
                 return -ENOMEM;
         *call = (struct call){.base.driver = base,
                               .driver = d,
                               .endpoint = endpoints_add(&d->endpoints, q->endpoint),
+                              .broker = q->broker,
                               .fn = fn,
                               .userdata = userdata};
         format_url(q, call->url);
         r = http_client_call(d->http, routes[q->op].method, call->url, body, on_reply, call, &call->http);
         if (r < 0)
                 return r;
+        call->drain = TAKE_PTR(drain);
         list_push_back(&d->calls, &call->node);
         *ret = &TAKE_PTR(call)->base;
         return 0;

@@ -1,5 +1,6 @@
 #include "driver/worker.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <pthread.h>
 #include <string.h>
@@ -31,7 +32,7 @@ struct job {
         struct worker *worker;
         bool running;
         /* The caller's thread owns these. */
-        http_reply_fn fn; /* NULL: cancelled, or a change of identity */
+        driver_reply_fn fn; /* NULL: cancelled, or a change of identity */
         void *userdata;
         struct loop_timer *timer;
         /* The worker's thread owns these while the job runs. */
@@ -48,6 +49,7 @@ struct job {
 
 int worker_respond(struct worker_reply *reply, int status, json_t *body)
 {
+        assert(!reply->drain);
         json_decref(reply->body);
         reply->status = status;
         reply->body = body;
@@ -66,6 +68,28 @@ int worker_reject(struct worker_reply *reply, int status, const char *code, cons
         return worker_respond(reply, status, json_pack("{s:s, s:s}", "error", code, "message", message));
 }
 
+int worker_refuse(struct worker_reply *reply, enum response_kind kind, const char *format, ...)
+{
+        static const struct {
+                int status;
+                const char *code;
+        } errors[N_RESPONSE_KINDS] = {[RESPONSE_BUSY] = {DRIVER_BUSY, "busy"},
+                                      [RESPONSE_DENIED] = {DRIVER_DENIED, "denied"},
+                                      [RESPONSE_UNKNOWN_NODE] = {DRIVER_UNKNOWN_BROKER, "unknown_broker"}};
+        struct reason message;
+        va_list args;
+
+        assert(kind != RESPONSE_OK && (reply->drain || errors[kind].code));
+        va_start(args, format);
+        (void)vsnprintf(message.text, sizeof(message.text), format, args);
+        va_end(args);
+        if (!reply->drain)
+                return worker_reject(reply, errors[kind].status, errors[kind].code, "%s", message.text);
+        drain_report_init(reply->drain, kind);
+        reply->drain->message = message;
+        return 0;
+}
+
 static void job_free(struct job *j)
 {
         (void)loop_timer_remove(j->timer);
@@ -74,6 +98,7 @@ static void job_free(struct job *j)
                         explicit_bzero(j->credentials[i], strlen(j->credentials[i]));
                 free(j->credentials[i]);
         }
+        free(j->reply.drain);
         free(j->body);
         free(j);
 }
@@ -87,7 +112,7 @@ static void perform(struct worker *w, struct job *j)
                 return;
         }
         j->error = w->driver->serve(w->state, &j->request, &j->reply);
-        if (j->error == 0) {
+        if (j->error == 0 && !j->reply.drain) {
                 j->body = json_dumps(j->reply.body, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
                 j->error = j->body ? 0 : -ENOMEM;
         }
@@ -137,20 +162,21 @@ static struct job *take_done(struct worker *w)
 
 static void deliver(const struct job *j)
 {
-        struct http_reply reply = {.error = j->error, .detail = "", .url = "", .body = ""};
+        struct driver_reply reply = {.http = {.error = j->error, .detail = "", .url = "", .body = ""}};
         char detail[sizeof(j->reply.why.text)];
 
         if (j->error < 0) {
                 text_copy(detail, sizeof(detail),
                           j->reply.why.text[0] ? j->reply.why.text : strerror(-j->error));
-                reply.detail = detail;
-                reply.contact = j->reply.probe.contact;
+                reply.http.detail = detail;
+                reply.http.contact = j->reply.probe.contact;
                 reply.probe = j->reply.is_examined ? &j->reply.probe : NULL;
         } else {
-                reply.contact = CONTACT_RESPONDS;
-                reply.status = j->reply.status;
-                reply.body = j->body;
-                reply.body_len = strlen(j->body);
+                reply.http.contact = CONTACT_RESPONDS;
+                reply.http.status = j->reply.status;
+                reply.http.body = j->body ?: "";
+                reply.http.body_len = strlen(reply.http.body);
+                reply.drain = j->reply.drain;
         }
         j->fn(&reply, j->userdata);
 }
@@ -190,15 +216,15 @@ void worker_cancel(struct driver_call *call)
 static int on_timeout(struct loop *l, void *userdata)
 {
         struct job *j = userdata;
-        http_reply_fn fn = j->fn;
+        driver_reply_fn fn = j->fn;
         void *fn_userdata = j->userdata;
 
         (void)l;
         worker_cancel(&j->base);
-        fn(&(struct http_reply){.error = -ETIMEDOUT,
-                                .detail = "the cluster did not respond in time",
-                                .url = "",
-                                .body = ""},
+        fn(&(struct driver_reply){.http = {.error = -ETIMEDOUT,
+                                           .detail = "the cluster did not respond in time",
+                                           .url = "",
+                                           .body = ""}},
            fn_userdata);
         return 0;
 }
@@ -224,18 +250,22 @@ static void copy_request(struct job *j, const struct driver_request *request)
         j->request.ask = &j->ask;
 }
 
-int worker_call(struct driver *d, const struct driver_request *request, http_reply_fn fn, void *userdata,
+int worker_call(struct driver *d, const struct driver_request *request, driver_reply_fn fn, void *userdata,
                 struct driver_call **ret)
 {
         struct worker *w = container_of(d, struct worker, base);
+        bool is_drain = driver_op_is_drain(request->op);
+        cleanup_with(freep) struct drain_report *drain = is_drain ? calloc(1, sizeof(*drain)) : NULL;
         struct job *j = calloc(1, sizeof(*j));
 
-        if (!j || (w->timeout_ms > 0 && loop_add_timer(w->loop, on_timeout, j, &j->timer) < 0)) {
+        if (!j || (is_drain && !drain) ||
+            (w->timeout_ms > 0 && loop_add_timer(w->loop, on_timeout, j, &j->timer) < 0)) {
                 free(j);
                 return -ENOMEM;
         }
         if (j->timer)
                 loop_timer_arm(j->timer, w->timeout_ms, 0);
+        j->reply.drain = TAKE_PTR(drain);
         j->fn = fn;
         j->userdata = userdata;
         copy_request(j, request);

@@ -10,7 +10,8 @@
 #include "driver/driver.h"
 
 struct worker_reply {
-        int status;   /* 0: the cluster did not respond */
+        struct drain_report *drain; /* of a drain operation; NULL for any other, which has the next two */
+        int status;
         json_t *body; /* owned by the worker afterwards */
         struct reason why;
         /* Of a failure. A driver that sets more than `contact` also sets `is_examined`. */
@@ -26,7 +27,7 @@ struct worker_driver {
         void (*destroy)(void *state);
         /* These two run on the worker's thread. `identify` may be NULL. */
         int (*identify)(void *state, const struct http_identity *who);
-        /* Returns 0 with a status and body in *ret, or -errno with ret->why. */
+        /* Returns 0 with a response in *ret, or -errno with ret->why. */
         int (*serve)(void *state, const struct driver_request *request, struct worker_reply *ret);
 };
 
@@ -39,7 +40,7 @@ int worker_open(const struct driver_ops *ops, struct loop *loop, const struct dr
                 struct driver **ret);
 void worker_close(struct driver *d);
 int worker_identify(struct driver *d, const struct http_identity *who);
-int worker_call(struct driver *d, const struct driver_request *request, http_reply_fn fn, void *userdata,
+int worker_call(struct driver *d, const struct driver_request *request, driver_reply_fn fn, void *userdata,
                 struct driver_call **ret);
 void worker_cancel(struct driver_call *call);
 
@@ -48,3 +49,6 @@ int worker_respond(struct worker_reply *reply, int status, json_t *body);
 /* Responds with {"error": @code, "message": …}. */
 int worker_reject(struct worker_reply *reply, int status, const char *code, const char *format, ...)
         printf_like(4, 5);
+/* Rejects any operation as busy or denied, or for its unknown node; a drain operation for any other @kind. */
+int worker_refuse(struct worker_reply *reply, enum response_kind kind, const char *format, ...)
+        printf_like(3, 4);

@@ -14,8 +14,6 @@
 
 struct http_client;
 struct http_call;
-struct node_probe;
-
 struct http_limits {
         int64_t connect_ms, total_ms;
         size_t body_bytes;
@@ -40,8 +38,7 @@ struct http_reply {
         const char *url;  /* that answered, after redirects */
         const char *body; /* NUL-terminated, may be empty */
         size_t body_len;
-        enum contact contact;           /* what @error says about the server */
-        const struct node_probe *probe; /* from a driver that has examined its node itself; else NULL */
+        enum contact contact; /* what @error says about the server */
 };
 
 /* The reply's memory belongs to the call and is gone when this returns. May start and cancel other calls. */

@@ -525,20 +525,21 @@ enum admission_action admission_on_drain(struct admission *a, const struct contr
         struct gate_verdict v;
 
         assert(!only_observes(a) && r->error == 0);
-        if (r->http_status == DRIVER_UNKNOWN_BROKER)
+        if (r->reply.kind == RESPONSE_UNKNOWN_NODE)
                 return exempt_offline(a);
-        if (r->http_status == DRIVER_DENIED)
+        if (r->reply.kind == RESPONSE_DENIED)
                 return reject_as_denied(a, r->message);
-        if (r->unsafe && r->n_blocked > 0)
-                return wait_for_replicas(a, r->blocked_total, r->blocked->topic, r->blocked->partition,
-                                         r->has_cause ? r->message : "");
-        if (r->slot_held && !r->has_cause && r->slot->held)
+        if (drain_reply_waits_for_safety(&r->reply) && r->details->n_blocked > 0)
+                return wait_for_replicas(a, r->reply.blocked_total, r->details->blocked->topic,
+                                         r->details->blocked->partition, r->has_cause ? r->message : "");
+        if (drain_reply_waits_for_slot(&r->reply) && !r->has_cause && r->reply.slot.held)
                 return wait_for_holder(
-                        a, &(struct doc_drain){.broker = r->slot->broker, .state = r->slot->state});
+                        a, &(struct doc_drain){.broker = r->reply.slot.broker, .state = r->reply.slot.state});
         gate_decide(&(struct gate_heard){.broker = a->node, .result = r}, &v);
         a->drain_gap = v.gap;
-        a->exit = v.allow ? exit_of_cause(r->ruling.cause) : EXIT_NONE;
-        if (v.allow && r->drain && !r->drain->drain_id[0] && stop_cause_is_exit(r->ruling.cause))
+        a->exit = v.allow ? exit_of_cause(r->reply.ruling.cause) : EXIT_NONE;
+        if (v.allow && r->reply.kind == RESPONSE_OK && !r->reply.drain_id[0] &&
+            stop_cause_is_exit(r->reply.ruling.cause))
                 return claim_turn(a);
         return v.allow ? clear(a, v.gap, r->has_cause ? r->message : "") : admission_defer(a, v.message);
 }
@@ -547,7 +548,7 @@ bool admission_is_silence(const struct admission *a, const struct controller_res
 {
         /* Behind a sidecar's gate, the preStop hook waits for a controller once more. */
         if (a->policy.statefulset)
-                return r->error < 0 || r->http_status >= 500 || r->zookeeper_down;
+                return gate_hears_no_controller(&r->reply);
         return !r->raw || r->raw->error < 0;
 }
 
@@ -558,7 +559,7 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
         if (a->policy.statefulset)
                 return ordinal_on_reply(a, action, r, give_up);
         if (action == ADMISSION_REVOKE)
-                return r->http_status == DRIVER_OK
+                return r->reply.kind == RESPONSE_OK
                                ? start_again(a)
                                : admission_defer(a, "a stop that did not happen still holds the drain slot");
         if (action == ADMISSION_END_PREVIOUS)
@@ -572,9 +573,9 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
         }
         if (action == ADMISSION_DRAIN && r->error == 0)
                 return admission_on_drain(a, r);
-        if (action == ADMISSION_CHECK && r->unknown_broker)
+        if (action == ADMISSION_CHECK && r->reply.kind == RESPONSE_UNKNOWN_NODE)
                 return exempt_offline(a);
-        if (r->http_status == DRIVER_DENIED)
+        if (r->reply.kind == RESPONSE_DENIED)
                 return reject_as_denied(a, r->message);
         if (!r->doc && action == ADMISSION_READ_CLUSTER) {
                 const struct exit_observation seen = pod_exit_without_response(

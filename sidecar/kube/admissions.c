@@ -222,9 +222,9 @@ static void on_reply(const struct controller_result *r, void *userdata)
 
         if (q->action == ADMISSION_DRAIN && q->set->watch)
                 slot_watch_wake(q->set->watch);
-        if (q->action == ADMISSION_DRAIN && r->drain)
-                grants_note(&q->set->grants, r->drain->drain_id, clock_mono_ms());
-        q->has_forecast = r->slot_held || r->unsafe;
+        if (q->action == ADMISSION_DRAIN && r->reply.kind == RESPONSE_OK)
+                grants_note(&q->set->grants, r->reply.drain_id, clock_mono_ms());
+        q->has_forecast = drain_reply_waits(&r->reply);
         proceed(q, admission_on_reply(core_of(q), q->action, r, give_up));
 }
 

@@ -12,6 +12,8 @@
 #include "base/parse.h"
 #include "driver/check_facts_core.h"
 
+#define BAD_REQUEST       400
+#define FORBIDDEN         403
 #define TOO_MANY_REQUESTS 429
 
 /* --- the question --- */
@@ -144,44 +146,41 @@ static void nobody_answers(const struct gate_heard *h, struct gate_verdict *v)
                         h->broker);
 }
 
-/* The stand-alone gate returns 429 for these too. */
-static bool is_rejection(int status)
-{
-        bool passes = status == DRIVER_BUSY || status == DRIVER_ENDED || status == DRIVER_WAIT;
-
-        return status >= 400 && status < 500 && !passes;
-}
-
 static void refused(const struct gate_heard *h, struct gate_verdict *v)
 {
         const struct controller_result *r = h->result;
+        const struct drain_reply *a = &r->reply;
+        bool for_slot = drain_reply_waits_for_slot(a);
 
-        if (r->http_status == 404) {
+        /* A broker that is not registered leads nothing. */
+        if (a->kind == RESPONSE_UNKNOWN_NODE) {
                 let_go(v, "");
         } else if (r->has_cause) {
                 (void)snprintf(v->message, sizeof(v->message), "broker %" PRId32 " cannot stop yet: %.400s",
                                h->broker, r->message);
-        } else if (r->slot_held && r->slot && !r->slot->held) {
+        } else if (for_slot && !a->slot.held) {
                 text_copy(v->message, sizeof(v->message),
-                          r->ruling.cause == CAUSE_QUEUED ? stop_cause_text(CAUSE_QUEUED)
-                                                          : "the drain slot is not free yet");
-        } else if (r->slot_held && r->slot && r->slot->broker == h->broker) { /* two have asked at once */
+                          r->reply.ruling.cause == CAUSE_QUEUED ? stop_cause_text(CAUSE_QUEUED)
+                                                                : "the drain slot is not free yet");
+        } else if (for_slot && a->slot.broker == h->broker) { /* two have asked at once */
                 (void)snprintf(v->message, sizeof(v->message), "the drain of broker %" PRId32 " has started",
                                h->broker);
-        } else if (r->slot_held && r->slot) {
+        } else if (for_slot) {
                 (void)snprintf(v->message, sizeof(v->message),
                                "broker %" PRId32
                                " holds the drain slot (%s); brokers are drained one at a time",
-                               r->slot->broker, r->slot->state[0] ? r->slot->state : "draining");
-        } else if (r->unsafe) {
+                               a->slot.broker, a->slot.state[0] ? a->slot.state : "draining");
+        } else if (drain_reply_waits(a)) {
                 (void)snprintf(v->message, sizeof(v->message),
                                "without broker %" PRId32 ", %" PRId32
                                " partitions would be unavailable or below min.insync.replicas; waiting for "
                                "other replicas",
-                               h->broker, r->blocked_total);
-        } else if (is_rejection(r->http_status)) {
-                /* Waiting changes only a 401: a new token reaches the pods at different times. */
-                v->code = r->http_status == 401 ? TOO_MANY_REQUESTS : r->http_status;
+                               h->broker, a->blocked_total);
+        } else if (response_is_rejection(a->kind) || a->kind == RESPONSE_UNEXPECTED) {
+                /* Waiting helps only without valid credentials: a new token reaches the pods at different
+                 * times. */
+                if (a->kind != RESPONSE_UNAUTHENTICATED)
+                        v->code = a->kind == RESPONSE_DENIED ? FORBIDDEN : BAD_REQUEST;
                 (void)snprintf(v->message, sizeof(v->message),
                                "the brokers rejected the drain: %.300s; check the sidecar's admin.token.file "
                                "or client.properties",
@@ -192,8 +191,10 @@ static void refused(const struct gate_heard *h, struct gate_verdict *v)
         }
 }
 
-static void still_draining(const struct gate_heard *h, const struct drain_answer *a, struct gate_verdict *v)
+static void still_draining(const struct gate_heard *h, struct gate_verdict *v)
 {
+        const struct drain_reply *a = &h->result->reply;
+        const struct drain_details *d = h->result->details;
         int n;
 
         if (a->ruling.gap == GAP_RECORDS_AT_RISK && a->ruling.decision == RULING_WAIT &&
@@ -209,12 +210,12 @@ static void still_draining(const struct gate_heard *h, const struct drain_answer
         }
         n = snprintf(v->message, sizeof(v->message), "%" PRId32 " leader partition%s remain%s", a->remaining,
                      a->remaining == 1 ? "" : "s", a->remaining == 1 ? "s" : "");
-        if (a->n_blocked > 0 && strcmp(a->blocked[0].reason, "queued") != 0)
+        if (d->n_blocked > 0 && strcmp(d->blocked[0].reason, "queued") != 0)
                 (void)snprintf(v->message + n, sizeof(v->message) - (size_t)n, "; [%s,%" PRId32 "] %s",
-                               a->blocked[0].topic, a->blocked[0].partition, a->blocked[0].reason);
+                               d->blocked[0].topic, d->blocked[0].partition, d->blocked[0].reason);
 }
 
-enum stop_gap gate_gap(struct ruling ruling, const struct drain_answer *a)
+enum stop_gap gate_gap(struct ruling ruling, const struct drain_reply *a)
 {
         bool is_shutdown = a && a->state == CONTROLLER_CLUSTER_STOP;
         /* A gate never queries the broker's own count. */
@@ -232,35 +233,36 @@ enum stop_gap gate_gap(struct ruling ruling, const struct drain_answer *a)
 static void allow_granted(const struct controller_result *r, struct gate_verdict *v)
 {
         v->allow = true;
-        v->gap = gate_gap(r->ruling, r->drain);
+        v->gap = gate_gap(r->reply.ruling, &r->reply);
         if (v->gap != GAP_NONE)
                 (void)snprintf(v->message, sizeof(v->message), GATE_UNPROTECTED "%.400s",
-                               r->has_cause && v->gap == r->ruling.gap ? r->message : stop_gap_text(v->gap));
+                               r->has_cause && v->gap == r->reply.ruling.gap ? r->message
+                                                                             : stop_gap_text(v->gap));
 }
 
 /* A drain that has finished proves nothing about now: another replica may have failed since. */
 static void obey_ruling(const struct gate_heard *h, struct gate_verdict *v)
 {
         const struct controller_result *r = h->result;
-        const char *why = r->has_cause ? r->message : stop_gap_text(r->ruling.gap);
+        const char *why = r->has_cause ? r->message : stop_gap_text(r->reply.ruling.gap);
 
-        if (r->ruling.decision == RULING_GO)
+        if (r->reply.ruling.decision == RULING_GO)
                 allow_granted(r, v);
         else
                 (void)snprintf(v->message, sizeof(v->message), "broker %" PRId32 " cannot stop yet: %.400s",
                                h->broker, why ?: stop_gap_text(GAP_UNCHECKED));
 }
 
-enum gate_next gate_next(const struct controller_result *r)
+enum gate_next gate_next(const struct drain_reply *r)
 {
-        if (!r->drain)
+        if (r->kind != RESPONSE_OK)
                 return GATE_ANSWER;
-        switch (r->drain->state) {
+        switch (r->state) {
         case CONTROLLER_DRAINING:
         case CONTROLLER_DRAINED:
         case CONTROLLER_CLEARED:
         case CONTROLLER_INCOMPLETE:
-                return r->drain->drain_id[0] ? GATE_RENEW : GATE_START;
+                return r->drain_id[0] ? GATE_RENEW : GATE_START;
         case CONTROLLER_CLUSTER_STOP:
                 return GATE_ANSWER;
         default:
@@ -268,24 +270,30 @@ enum gate_next gate_next(const struct controller_result *r)
         }
 }
 
+bool gate_hears_no_controller(const struct drain_reply *r)
+{
+        return r->kind == RESPONSE_NONE || r->kind == RESPONSE_UNAVAILABLE ||
+               (r->kind != RESPONSE_OK && r->zookeeper_down);
+}
+
 void gate_decide(const struct gate_heard *h, struct gate_verdict *ret)
 {
         const struct controller_result *r = h->result;
 
         *ret = (struct gate_verdict){.code = TOO_MANY_REQUESTS};
-        if (!r || r->error < 0 || r->http_status >= 500 || r->zookeeper_down)
+        if (!r || gate_hears_no_controller(&r->reply))
                 nobody_answers(h, ret);
-        else if (!r->drain)
+        else if (r->reply.kind != RESPONSE_OK)
                 refused(h, ret);
-        else if (r->drain->zookeeper_down)
+        else if (r->reply.zookeeper_down) /* its counts are from memory */
                 nobody_answers(h, ret);
-        else if (r->drain->state == CONTROLLER_CLUSTER_STOP)
+        else if (r->reply.state == CONTROLLER_CLUSTER_STOP)
                 allow_granted(r, ret);
-        else if (r->drain->state == CONTROLLER_CLEARED ||
-                 (r->drain->state == CONTROLLER_DRAINED && r->drain->remaining == 0))
+        else if (r->reply.state == CONTROLLER_CLEARED ||
+                 (r->reply.state == CONTROLLER_DRAINED && r->reply.remaining == 0))
                 obey_ruling(h, ret);
         else
-                still_draining(h, r->drain, ret);
+                still_draining(h, ret);
 }
 
 bool gate_single_forbids(const struct check_doc *c, enum single_replica_policy single,

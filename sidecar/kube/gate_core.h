@@ -58,9 +58,11 @@ enum gate_next { GATE_ANSWER, GATE_RENEW, GATE_START };
 
 /* What to do about what the controller said of a drain that nobody has been asked for: it goes on as long as
  * somebody renews it. */
-enum gate_next gate_next(const struct controller_result *r);
+enum gate_next gate_next(const struct drain_reply *r);
+/* Whether a request has failed for lack of a controller with a quorum. */
+bool gate_hears_no_controller(const struct drain_reply *r);
 /* The gap of a stop that @ruling permits. @a: its drain, or NULL for a prediction. */
-enum stop_gap gate_gap(struct ruling ruling, const struct drain_answer *a);
+enum stop_gap gate_gap(struct ruling ruling, const struct drain_reply *a);
 /* L1: only a drain that has reached zero lets a pod go, or that there is nothing to drain. */
 void gate_decide(const struct gate_heard *h, struct gate_verdict *ret);
 /* Whether single.replica.policy forbids the stop. The cluster does not know that policy, so a gate checks it

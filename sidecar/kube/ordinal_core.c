@@ -39,15 +39,15 @@ enum admission_action ordinal_on_reply(struct admission *a, enum admission_actio
 {
         struct gate_verdict forbidden;
 
-        if (admission_is_silence(a, r) || !r->doc || a->review.dry_run)
+        if (admission_is_silence(a, r) || r->reply.kind != RESPONSE_OK || a->review.dry_run)
                 return conclude(a, r, give_up);
         /* The check serves only single.replica.policy. The drain rules on everything else. */
         if (action == ADMISSION_CHECK)
                 return gate_single_forbids(&r->doc->check, a->policy.single, &forbidden)
                                ? admission_defer(a, forbidden.message)
                                : ADMISSION_LOOK;
-        if (action != ADMISSION_LOOK || gate_next(r) == GATE_ANSWER)
+        if (action != ADMISSION_LOOK || gate_next(&r->reply) == GATE_ANSWER)
                 return conclude(a, r, give_up);
-        text_copy(a->previous, sizeof(a->previous), r->drain->drain_id);
-        return gate_next(r) == GATE_RENEW ? ADMISSION_RENEW : ADMISSION_DRAIN;
+        text_copy(a->previous, sizeof(a->previous), r->reply.drain_id);
+        return gate_next(&r->reply) == GATE_RENEW ? ADMISSION_RENEW : ADMISSION_DRAIN;
 }

@@ -58,7 +58,7 @@ static const struct broker_doc *current_doc(const struct controller_result *r)
 bool scale_broker_is_empty(const struct controller_result *r)
 {
         /* The controller knows an offline broker for as long as a replica is assigned to it. */
-        return r->unknown_broker || (current_doc(r) && current_doc(r)->replicas == 0);
+        return r->reply.kind == RESPONSE_UNKNOWN_NODE || (current_doc(r) && current_doc(r)->replicas == 0);
 }
 
 void scale_refuse(const struct gate_review *review, int32_t id_offset, int32_t broker,

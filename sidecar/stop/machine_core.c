@@ -2,6 +2,7 @@
 #include "stop/machine_core.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "stop/wait_core.h"
 
@@ -220,7 +221,7 @@ static void retry_elsewhere(struct drain *d, enum drain_call call, uint32_t rand
 static bool both_views_are_zero(const struct drain *d, int64_t now_ms)
 {
         bool settled = d->zero_ms == DRAIN_NEVER || now_ms - d->zero_ms >= d->params.settle_ms;
-        bool safe = d->needed == 0 || drain_must_force(d, now_ms);
+        bool safe = !d->is_needed || drain_must_force(d, now_ms);
 
         return d->round_remaining == 0 && d->round_leaders == 0 && !d->zookeeper_down && settled && safe;
 }
@@ -303,31 +304,33 @@ static void finish_round(struct drain *d, const struct drain_event *ev, int64_t 
 
 static void note_counts(struct drain *d, const struct drain_event *ev, int64_t now_ms)
 {
-        int32_t remaining = ev->controller.remaining;
+        int32_t remaining = ev->reply.remaining;
 
         if (d->initial == DRAIN_UNKNOWN) {
                 d->initial = remaining;
                 wait_note_progress(d, now_ms);
         }
-        if (d->remaining == DRAIN_UNKNOWN || remaining < d->remaining || ev->controller.moved > d->moved)
+        if (d->remaining == DRAIN_UNKNOWN || remaining < d->remaining || ev->reply.moved > d->moved)
                 wait_note_progress(d, now_ms);
         if (d->state == DRAIN_CONFIRMING && remaining != 0)
                 set_state(d, DRAIN_DRAINING);
         d->remaining = d->round_remaining = remaining;
-        d->moved = ev->controller.moved;
-        d->rf1_led = ev->controller.rf1_led;
-        d->blocked = ev->controller.blocked;
-        d->needed = ev->controller.needed;
-        if (d->needed > 0)
+        d->moved = ev->reply.moved;
+        d->rf1_led = ev->reply.rf1_led;
+        d->blocked = ev->reply.blocked_total;
+        /* An operator has accepted the risk, and a controller without ZooKeeper has a rule of its own. */
+        d->is_needed = ev->reply.ruling.decision == RULING_WAIT && !ev->reply.zookeeper_down &&
+                       d->request.terms.force != FORCE_BY_OPERATOR;
+        if (d->is_needed)
                 set_trouble(d, DRAIN_WHY_UNSAFE);
-        d->controller_state = ev->controller.state;
-        d->generation = ev->controller.generation;
-        if (remaining != 0 || ev->controller.state != CONTROLLER_DRAINING)
+        d->controller_state = ev->reply.state;
+        d->generation = ev->reply.generation;
+        if (remaining != 0 || ev->reply.state != CONTROLLER_DRAINING)
                 d->zero_ms = DRAIN_NEVER;
         else if (d->zero_ms == DRAIN_NEVER)
                 d->zero_ms = now_ms;
         if (d->epoch == DRAIN_UNKNOWN)
-                d->epoch = ev->controller.epoch;
+                d->epoch = ev->reply.epoch;
 }
 
 /* A controller answered. It counts as contact only with a quorum behind it. */
@@ -335,13 +338,13 @@ static void note_contact(struct drain *d, const struct drain_event *ev, int64_t 
 {
         if (ev->endpoint >= 0 && ev->endpoint < d->n_endpoints)
                 d->endpoint = ev->endpoint;
-        d->zookeeper_down = ev->zookeeper_down;
+        d->zookeeper_down = ev->reply.zookeeper_down;
         d->tried = 0;
         d->failures = 0;
-        if (ev->controller.state != CONTROLLER_INCOMPLETE)
+        if (ev->reply.state != CONTROLLER_INCOMPLETE)
                 d->backoff_ms = 0;
-        set_trouble(d, ev->zookeeper_down ? DRAIN_WHY_ZOOKEEPER : DRAIN_WHY_NONE);
-        if (!ev->zookeeper_down)
+        set_trouble(d, ev->reply.zookeeper_down ? DRAIN_WHY_ZOOKEEPER : DRAIN_WHY_NONE);
+        if (!ev->reply.zookeeper_down)
                 d->contact_ms = now_ms;
 }
 
@@ -362,10 +365,10 @@ static bool was_cancelled(const struct drain *d, enum drain_call call, const str
 {
         if (call != DRAIN_CALL_GET)
                 return false;
-        if (ev->controller.state == CONTROLLER_CANCELLED)
-                return ev->controller.ours;
-        return ev->controller.state == CONTROLLER_NONE && d->generation != DRAIN_UNKNOWN &&
-               ev->controller.generation == d->generation;
+        if (ev->reply.state == CONTROLLER_CANCELLED)
+                return strcmp(ev->reply.drain_id, d->request.drain_id) == 0;
+        return ev->reply.state == CONTROLLER_NONE && d->generation != DRAIN_UNKNOWN &&
+               ev->reply.generation == d->generation;
 }
 
 /* A broker epoch also ends when the ZooKeeper session expires. The process then registers again and still has
@@ -390,12 +393,13 @@ static void on_epoch_over(struct drain *d, enum drain_phase verdict, int64_t now
  * operator has forced a stop that was waiting for one. */
 static bool leaders_are_stranded(const struct drain *d, const struct drain_event *ev)
 {
-        bool is_stuck = ev->controller.state == CONTROLLER_INCOMPLETE && ev->controller.remaining > 0;
+        bool is_stuck = ev->reply.state == CONTROLLER_INCOMPLETE && ev->reply.remaining > 0;
 
-        bool is_accepted = ev->ruling.decision == RULING_GO &&
-                           (ev->ruling.gap == GAP_TOO_FEW_REPLICAS || stop_gap_may_be_unsafe(ev->ruling.gap));
+        bool is_accepted =
+                ev->reply.ruling.decision == RULING_GO && (ev->reply.ruling.gap == GAP_TOO_FEW_REPLICAS ||
+                                                           stop_gap_may_be_unsafe(ev->reply.ruling.gap));
 
-        bool is_forced = stop_is_inevitable(&d->request) && ev->ruling.cause == CAUSE_REPLICAS;
+        bool is_forced = stop_is_inevitable(&d->request) && ev->reply.ruling.cause == CAUSE_REPLICAS;
 
         return is_stuck && (ev->with_neighbours || is_forced) && is_accepted;
 }
@@ -409,8 +413,10 @@ static void on_wait(struct drain *d, const struct drain_event *ev, int64_t now_m
         d->failures = d->tried = 0;
         d->backoff_ms = 0;
         d->zookeeper_down = false;
-        if (ev->controller.remaining != DRAIN_UNKNOWN)
-                d->remaining = ev->controller.remaining;
+        if (ev->reply.remaining != DRAIN_UNKNOWN)
+                d->remaining = ev->reply.remaining;
+        if (drain_reply_waits_for_safety(&ev->reply))
+                d->blocked = ev->reply.blocked_total;
         d->why = wait_why(d->ruling.cause);
         if (wait_refuses(d, d->ruling)) {
                 end(d, DRAIN_INCOMPLETE, d->why, now_ms, fx);
@@ -438,7 +444,7 @@ static void on_cluster_stop(struct drain *d, int64_t now_ms, struct drain_effect
 
 static void on_look(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
 {
-        d->rf1_led = ev->controller.rf1_led;
+        d->rf1_led = ev->reply.rf1_led;
         d->ruling = wait_own_ruling(d);
         if (d->ruling.decision == RULING_GO)
                 start_call(d, DRAIN_CALL_PUT, fx);
@@ -446,20 +452,30 @@ static void on_look(struct drain *d, const struct drain_event *ev, int64_t now_m
                 on_wait(d, ev, now_ms, fx);
 }
 
+/* The drain that is in progress is the one to wait for, whichever client began it. */
+static void adopt_drain_id(struct drain *d, const struct drain_reply *r)
+{
+        bool exists = r->state != CONTROLLER_NONE && r->state != CONTROLLER_STALE &&
+                      r->state != CONTROLLER_CANCELLED;
+
+        if (exists && r->drain_id[0])
+                memcpy(d->request.drain_id, r->drain_id, sizeof(d->request.drain_id));
+}
+
 static void on_answer(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
 {
-        enum controller_drain_state state = ev->controller.state;
+        enum controller_drain_state state = ev->reply.state;
         enum drain_call call = d->call;
 
         d->call = DRAIN_CALL_NONE;
         note_contact(d, ev, now_ms);
+        adopt_drain_id(d, &ev->reply);
         if (d->state == DRAIN_UNDOING) {
-                if (ev->zookeeper_down)
+                if (ev->reply.zookeeper_down)
                         retry_elsewhere(d, call, ev->random, fx);
                 else
                         end(d, DRAIN_ABORTED, d->why, now_ms, fx);
-        } else if (state == CONTROLLER_STALE ||
-                   (d->epoch != DRAIN_UNKNOWN && ev->controller.epoch > d->epoch)) {
+        } else if (state == CONTROLLER_STALE || (d->epoch != DRAIN_UNKNOWN && ev->reply.epoch > d->epoch)) {
                 on_epoch_over(d, DRAIN_STALE, now_ms, fx);
         } else if (state == CONTROLLER_CLUSTER_STOP) {
                 on_cluster_stop(d, now_ms, fx);
@@ -534,47 +550,45 @@ static void on_refused(struct drain *d, enum drain_call call, uint32_t random, i
 static void on_refusal(struct drain *d, const struct drain_event *ev, int64_t now_ms,
                        struct drain_effects *fx)
 {
-        enum drain_refusal refusal = ev->refusal;
+        enum response_kind refusal = ev->reply.kind;
         bool nothing_left =
-                refusal == REFUSAL_UNKNOWN_NODE || refusal == REFUSAL_STALE || refusal == REFUSAL_UNDONE;
+                refusal == RESPONSE_UNKNOWN_NODE || refusal == RESPONSE_STALE || refusal == RESPONSE_UNDONE;
         enum drain_call call = d->call;
 
         d->call = DRAIN_CALL_NONE;
         d->refusal = refusal;
-        if (refusal == REFUSAL_WAIT && ev->ruling.decision != RULING_NONE && d->state != DRAIN_UNDOING) {
+        if (drain_reply_waits(&ev->reply) && d->state != DRAIN_UNDOING) {
                 on_wait(d, ev, now_ms, fx);
-        } else if (refusal == REFUSAL_UNDONE && d->state != DRAIN_UNDOING) {
+        } else if (refusal == RESPONSE_UNDONE && d->state != DRAIN_UNDOING) {
                 end(d, DRAIN_ABORTED, DRAIN_WHY_CANCELLED, now_ms, fx);
-        } else if (refusal == REFUSAL_UNAVAILABLE) {
-                d->zookeeper_down |= ev->zookeeper_down;
+        } else if (refusal == RESPONSE_UNAVAILABLE || refusal == RESPONSE_UNEXPECTED) {
+                d->zookeeper_down |= ev->reply.zookeeper_down;
                 retry_elsewhere(d, call, ev->random, fx);
                 set_trouble(d, d->zookeeper_down ? DRAIN_WHY_ZOOKEEPER : DRAIN_WHY_NO_CONTROLLER);
-        } else if (refusal == REFUSAL_INVALID || refusal == REFUSAL_DENIED) {
+        } else if (response_is_rejection(refusal)) {
                 on_refused(d, call, ev->random, now_ms, fx);
         } else if (d->state == DRAIN_UNDOING && nothing_left) {
                 /* Who asks for it may have mistyped the id, and leave the broker that was meant drained. */
-                bool mistaken = refusal == REFUSAL_UNKNOWN_NODE && d->why == DRAIN_WHY_UNDONE;
+                bool mistaken = refusal == RESPONSE_UNKNOWN_NODE && d->why == DRAIN_WHY_UNDONE;
 
                 end(d, mistaken ? DRAIN_UNKNOWN_BROKER : DRAIN_ABORTED, mistaken ? DRAIN_WHY_NONE : d->why,
                     now_ms, fx);
-        } else if (refusal == REFUSAL_UNKNOWN_NODE) {
+        } else if (refusal == RESPONSE_UNKNOWN_NODE) {
                 on_unknown_broker(d, call, ev->random, now_ms, fx);
-        } else if (refusal == REFUSAL_STALE) {
+        } else if (refusal == RESPONSE_STALE) {
                 on_epoch_over(d, DRAIN_STALE, now_ms, fx);
         } else {
                 d->contact_ms = now_ms; /* only a controller gives these refusals */
                 retry_elsewhere(d, call, ev->random, fx);
-                if (refusal == REFUSAL_BUSY)
+                if (refusal == RESPONSE_BUSY)
                         set_trouble(d, DRAIN_WHY_BUSY);
         }
 }
 
-static void on_failure(struct drain *d, const struct drain_event *ev, int64_t now_ms,
-                       struct drain_effects *fx)
+static void on_failure(struct drain *d, const struct drain_event *ev, struct drain_effects *fx)
 {
         enum drain_call call = d->call;
 
-        (void)now_ms;
         d->call = DRAIN_CALL_NONE;
         retry_elsewhere(d, call, ev->random, fx);
         set_trouble(d, d->zookeeper_down ? DRAIN_WHY_ZOOKEEPER : DRAIN_WHY_NO_CONTROLLER);
@@ -666,14 +680,27 @@ static void note_ruling(struct drain *d, const struct drain_event *ev, int64_t n
 {
         if (d->declined != DRAIN_IDLE)
                 return;
-        d->ruling = ev->ruling;
+        d->ruling = ev->reply.ruling;
         d->lost_ensemble = ev->lost_ensemble;
-        if (ev->queue.known) {
-                d->all_stopping = ev->queue.all_stopping;
-                d->far_back = ev->queue.position > QUEUE_FRONT;
+        if (ev->reply.queue.known) {
+                d->all_stopping = ev->reply.queue.all_stopping;
+                d->far_back = ev->reply.queue.position > QUEUE_FRONT;
         }
         if (progress_note(&d->ahead, &ev->ahead))
                 wait_note_progress(d, now_ms);
+}
+
+static void on_reply(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
+{
+        assert(ev->reply.kind < N_RESPONSE_KINDS);
+        proof_note(&d->proof, &ev->reply.proof, d->remaining);
+        note_ruling(d, ev, now_ms);
+        if (ev->reply.kind == RESPONSE_OK)
+                on_answer(d, ev, now_ms, fx);
+        else if (ev->reply.kind == RESPONSE_NONE)
+                on_failure(d, ev, fx);
+        else
+                on_refusal(d, ev, now_ms, fx);
 }
 
 static void on_start(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
@@ -705,17 +732,8 @@ static void dispatch(struct drain *d, const struct drain_event *ev, int64_t now_
                 if (now_ms >= d->next_ms)
                         start_round(d, fx);
                 break;
-        case DRAIN_EV_CONTROLLER_ANSWER:
-                note_ruling(d, ev, now_ms);
-                on_answer(d, ev, now_ms, fx);
-                break;
-        case DRAIN_EV_CONTROLLER_REFUSAL:
-                note_ruling(d, ev, now_ms);
-                on_refusal(d, ev, now_ms, fx);
-                break;
-        case DRAIN_EV_CONTROLLER_FAILED:
-                note_ruling(d, ev, now_ms);
-                on_failure(d, ev, now_ms, fx);
+        case DRAIN_EV_REPLY:
+                on_reply(d, ev, now_ms, fx);
                 break;
         case DRAIN_EV_BROKER_ANSWER:
                 on_broker_answer(d, ev, now_ms, fx);

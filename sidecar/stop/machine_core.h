@@ -36,9 +36,8 @@
 
 #include "base/contact.h"
 #include "base/util.h"
-#include "stop/queue_core.h"
-#include "stop/ruling_core.h"
 #include "stop/plan_core.h"
+#include "stop/reply_core.h"
 
 enum drain_phase {
         DRAIN_IDLE,
@@ -84,53 +83,8 @@ enum drain_why {
         N_DRAIN_WHYS
 };
 
-/* Why a controller has rejected a request. The drivers derive it from their protocols. */
-enum drain_refusal {
-        REFUSAL_UNAVAILABLE, /* another endpoint, or a later attempt, may succeed */
-        REFUSAL_INVALID,
-        REFUSAL_DENIED, /* for its credentials, or by a ruling */
-        REFUSAL_UNKNOWN_NODE,
-        REFUSAL_STALE,  /* the broker epoch that it names is over */
-        REFUSAL_UNDONE, /* the drain that it names is over */
-        REFUSAL_BUSY,   /* the broker drains under another ID */
-        REFUSAL_WAIT,   /* for the cause in its ruling; without one, the controller sheds load */
-        N_DRAIN_REFUSALS
-};
-
-/* What the controller calls the state of a drain. */
-enum controller_drain_state {
-        CONTROLLER_NONE, /* it knows of no drain for the broker */
-        CONTROLLER_DRAINING,
-        CONTROLLER_DRAINED,
-        CONTROLLER_INCOMPLETE, /* nothing more can be moved at present */
-        CONTROLLER_STALE,
-        CONTROLLER_CANCELLED,
-        CONTROLLER_WAITING,      /* it has asked, another broker holds the slot */
-        CONTROLLER_CLUSTER_STOP, /* all brokers stop: nothing is moved, nobody waits */
-        CONTROLLER_CLEARED,      /* it holds the slot and can stop safely; SIGTERM moves its leaders */
-        N_CONTROLLER_DRAIN_STATES
-};
-
 /* DRAIN_CALL_LOOK reads the broker's state at the controller, and never takes the slot. */
 enum drain_call { DRAIN_CALL_NONE, DRAIN_CALL_PUT, DRAIN_CALL_GET, DRAIN_CALL_DELETE, DRAIN_CALL_LOOK };
-
-enum progress_measure {
-        PROGRESS_POSITION, /* in the queue */
-        PROGRESS_STAGES,   /* that the holder has yet to pass: draining, down, returning */
-        PROGRESS_UNSAFE,   /* partitions that make the stop unsafe */
-        /* Of the broker that the stop waits for. */
-        PROGRESS_LEADERS,
-        PROGRESS_BACKLOG,
-        PROGRESS_SETTLING,
-        N_PROGRESS_MEASURES
-};
-
-/* One observation, or the best ones so far. 0 stands for what was not observed. */
-struct progress {
-        int64_t turn;    /* identifies the holder's grant */
-        int32_t awaited; /* the ID of the broker that the stop waits for, plus 1 */
-        int64_t left[N_PROGRESS_MEASURES];
-};
 
 /* What the node's own host says after a request to the node has failed. */
 enum host_finding {
@@ -152,12 +106,10 @@ struct node_probe {
 };
 
 enum drain_event_type {
-        DRAIN_EV_START,              /* after drain_prepare() */
-        DRAIN_EV_TICK,               /* the time asked for in effects.wake_ms has come */
-        DRAIN_EV_CONTROLLER_ANSWER,  /* .controller */
-        DRAIN_EV_CONTROLLER_REFUSAL, /* .refusal; .zookeeper_down if it blames ZooKeeper */
-        DRAIN_EV_CONTROLLER_FAILED,  /* no answer, or bytes that are none */
-        DRAIN_EV_BROKER_ANSWER,      /* .broker */
+        DRAIN_EV_START,         /* after drain_prepare() */
+        DRAIN_EV_TICK,          /* the time asked for in effects.wake_ms has come */
+        DRAIN_EV_REPLY,         /* .reply, also if the call has failed */
+        DRAIN_EV_BROKER_ANSWER, /* .broker */
         DRAIN_EV_BROKER_FAILED,
         DRAIN_EV_WRONG_HOST,  /* whom it drains is not the broker that is being stopped */
         DRAIN_EV_BROKER_GONE, /* its process has ended */
@@ -169,30 +121,17 @@ enum drain_event_type {
 
 struct drain_event {
         enum drain_event_type type;
-        uint32_t random; /* fresh with every event */
-        int endpoint; /* controller events: index of the endpoint that answered; -1: the one that was asked */
-        enum drain_refusal refusal;
-        bool zookeeper_down;
+        uint32_t random;    /* fresh with every event */
+        int endpoint;       /* index of the endpoint that has replied; -1: the one that was asked */
         bool lost_ensemble; /* ZooKeeper has no majority until this host, whose server has stopped, is back */
         bool with_neighbours; /* the ruling covers other nodes, whose host goes down with the broker */
         bool in_shutdown; /* DRAIN_EV_START: this sidecar has declared one, and the cluster has not ended it
                            */
-        /* With a response or a refusal of the controller; zeroed where it has reported none. */
-        struct ruling ruling;
-        struct queue_report queue;
-        struct progress ahead;
-        struct proof_event proof;
-        struct node_probe probe; /* with DRAIN_EV_BROKER_FAILED */
-        struct {                 /* the controller's view */
-                enum controller_drain_state state;
-                int64_t generation; /* the controller's epoch, DRAIN_UNKNOWN if absent */
-                bool ours; /* the answer bears the drain id we use (the shell adopts the id of a joined drain)
-                            */
-                int64_t epoch; /* DRAIN_UNKNOWN if absent */
-                int32_t remaining, moved, rf1_led, blocked;
-                int32_t needed; /* below min.insync.replicas without the broker, and worth waiting for */
-        } controller;
-        struct { /* the broker's own view */
+        struct drain_reply reply;
+        struct progress ahead;    /* if drain_reply_waits() */
+        struct proof_event proof; /* with the broker's response or failure */
+        struct node_probe probe;  /* with DRAIN_EV_BROKER_FAILED */
+        struct {                  /* the broker's own view */
                 int64_t epoch;
                 int64_t process_ms;      /* when its process started; 0: not reported */
                 int32_t leaders, single; /* single: led with one replica, not among the others */
@@ -229,7 +168,7 @@ struct drain {
         bool broker_silent;   /* it did not answer when it was asked last */
         bool ask_anew;        /* the next round asks for the drain again: what is asked for has changed */
         bool zookeeper_down;  /* as last heard */
-        enum drain_refusal refusal; /* the last one */
+        enum response_kind refusal; /* the last one */
         int failures;               /* controller calls that failed since the last answer */
 
         int64_t epoch;
@@ -239,10 +178,11 @@ struct drain {
                           */
         enum controller_drain_state controller_state;
         int32_t initial; /* `remaining` when the controller took the drain up; DRAIN_UNKNOWN: none has */
-        int32_t remaining, moved, rf1_led, blocked, needed; /* as last heard from the controller */
-        int32_t leaders, own_single;                        /* as last heard from the broker */
-        int32_t round_remaining, round_leaders;             /* as heard in this round */
-        int32_t confirm_moved;                              /* `moved` when confirming began */
+        int32_t remaining, moved, rf1_led, blocked; /* as last heard from the controller */
+        bool is_needed;                         /* likewise: the stop has become unsafe, and waiting helps */
+        int32_t leaders, own_single;            /* as last heard from the broker */
+        int32_t round_remaining, round_leaders; /* as heard in this round */
+        int32_t confirm_moved;                  /* `moved` when confirming began */
 
         struct ruling ruling; /* of the last response; zeroed after a failure */
         struct stop_proof proof;

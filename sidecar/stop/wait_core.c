@@ -54,7 +54,7 @@ bool progress_note(struct progress *best, const struct progress *seen)
 /* Whether something other than the transfer of its own leaders delays the drain. */
 static bool is_delayed(const struct drain *d)
 {
-        if (drain_phase_is_waiting(d->state) || d->needed > 0)
+        if (drain_phase_is_waiting(d->state) || d->is_needed)
                 return true;
         /* Unknown is not safe. */
         return d->failures > 0 || d->zookeeper_down;
@@ -95,7 +95,7 @@ static bool must_hurry(const struct drain *d, int64_t now_ms)
         /* In none of these cases does the deadline justify a loss. */
         if (drain_blocks(d) || !stop_deadline_forces(stop_limit_of(&d->request)) || d->params.fails_if_unsafe)
                 return false;
-        return (d->state == DRAIN_WAITING_SAFE || d->needed > 0) &&
+        return (d->state == DRAIN_WAITING_SAFE || d->is_needed) &&
                d->deadline_ms - now_ms <= d->params.force_ms;
 }
 
@@ -241,7 +241,8 @@ bool wait_outlasts_rejection(const struct drain *d)
 {
         /* A rejection with a ruling follows a check of the cluster. One of the credentials says nothing about
          * it. */
-        bool is_unchecked = d->refusal == REFUSAL_DENIED && d->ruling.decision == RULING_NONE;
+        bool is_unchecked = (d->refusal == RESPONSE_UNAUTHENTICATED || d->refusal == RESPONSE_DENIED) &&
+                            d->ruling.decision == RULING_NONE;
 
         /* An operator's way out must work without credentials too. */
         return is_unchecked && stop_is_unattended(&d->request) && !stop_is_overruled(&d->request);

@@ -9,27 +9,28 @@
 #include "driver/forecast_core.h"
 #include "host/unit_core.h"
 
-static void check_drain(const json_t *json)
+static void check_drain(int status, const json_t *json)
 {
-        cleanup_with(document_done) struct document d = {0};
-        struct drain_answer a;
+        static struct drain_report report;
+        const struct drain_reply *a = &report.reply;
+        const struct drain_details *d = &report.details;
+        int32_t broker = (int32_t)json_integer_value(json_object_get(json, "broker"));
 
-        if (document_parse(DRIVER_DRAIN_POLL, json, &d) < 0)
-                return;
-        a = d.drain;
-        FUZZ_CHECK(a.broker == json_integer_value(json_object_get(json, "broker")) &&
-                   a.state < N_CONTROLLER_DRAIN_STATES && a.n_blocked <= BLOCKED_MAX);
-        FUZZ_CHECK(a.remaining >= 0 && a.moved >= 0 && a.rf1_led >= 0 && a.blocked_total >= 0); /* L1 */
-        FUZZ_CHECK(memchr(a.drain_id, 0, sizeof(a.drain_id)));
-        for (size_t i = 0; i < a.n_blocked; i++)
-                FUZZ_CHECK(memchr(a.blocked[i].topic, 0, sizeof(a.blocked[i].topic)) &&
-                           a.blocked[i].partition >= 0);
+        document_parse_drain(status, json, broker, &report);
+        drain_report_complete(&report);
+        FUZZ_CHECK(a->state < N_CONTROLLER_DRAIN_STATES && d->n_blocked <= BLOCKED_MAX);
+        FUZZ_CHECK(a->remaining >= (a->kind == RESPONSE_OK ? 0 : DRAIN_UNKNOWN));
+        FUZZ_CHECK(a->moved >= 0 && a->rf1_led >= 0 && a->blocked_total >= 0);
+        FUZZ_CHECK(memchr(a->drain_id, 0, sizeof(a->drain_id)));
+        for (size_t i = 0; i < d->n_blocked; i++)
+                FUZZ_CHECK(memchr(d->blocked[i].topic, 0, sizeof(d->blocked[i].topic)) &&
+                           d->blocked[i].partition >= 0);
 }
 
 static void check_others(const json_t *json)
 {
         struct document d;
-        const struct refusal_doc *r = &d.refusal;
+        const struct refusal_doc r = document_parse_refusal(DRIVER_DENIED, json);
 
         for (enum driver_op op = 0; op < N_DRIVER_OPS; op++) {
                 if (document_parse(op, json, &d) == 0 && op == DRIVER_OWN_STATUS)
@@ -38,10 +39,7 @@ static void check_others(const json_t *json)
                                    memchr(d.own.state, 0, sizeof(d.own.state)));
                 document_done(&d);
         }
-        document_parse_refusal(json, &d);
-        FUZZ_CHECK(memchr(r->code, 0, sizeof(r->code)) && memchr(r->message, 0, sizeof(r->message)));
-        FUZZ_CHECK(r->blocked.n <= BLOCKED_MAX && r->blocked_total >= 0 && r->remaining >= DRAIN_UNKNOWN);
-        document_done(&d);
+        FUZZ_CHECK(memchr(r.code, 0, sizeof(r.code)) && memchr(r.message, 0, sizeof(r.message)));
 }
 
 static void check_affected(const json_t *json)
@@ -77,7 +75,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (size > 0)
                 memcpy(text, data, size);
         text[size] = '\0';
-        check_drain(json);
+        check_drain(DRIVER_OK, json);
+        check_drain(DRIVER_WAIT, json);
         check_others(json);
         check_affected(json);
         check_forecast(text, size);

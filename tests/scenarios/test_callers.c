@@ -21,24 +21,25 @@ static struct drain_event respond(struct sim_client *c, const struct stop_reques
                                   const struct stop_attempt *attempt)
 {
         const struct stop_facts facts = {.cure[CAUSE_REPLICAS] = STOP_WAIT_CATCH_UP};
-        struct drain_event ev = {.type = DRAIN_EV_CONTROLLER_ANSWER,
-                                 .controller = {.epoch = DRAIN_UNKNOWN, .generation = DRAIN_UNKNOWN}};
+        struct drain_event ev = {.type = DRAIN_EV_REPLY,
+                                 .reply.kind = RESPONSE_OK,
+                                 .reply.epoch = DRAIN_UNKNOWN,
+                                 .reply.generation = DRAIN_UNKNOWN};
 
         if (first.deadline_ms == 0)
                 first = ask->terms;
         is_undone |= attempt->withdraws;
         if (situation == UNREACHABLE)
-                return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED};
+                return (struct drain_event){.type = DRAIN_EV_REPLY};
         if (situation == DENIED)
-                return (struct drain_event){.type = DRAIN_EV_CONTROLLER_REFUSAL, .refusal = REFUSAL_DENIED};
+                return (struct drain_event){.type = DRAIN_EV_REPLY, .reply.kind = RESPONSE_DENIED};
         if (c->core.call == DRAIN_CALL_DELETE)
                 return ev;
-        ev.ruling = stop_ruling(&facts, (struct stop_policy){.forced = ask->terms.force != FORCE_NONE});
-        if (ev.ruling.decision == RULING_GO) {
-                ev.controller.state = CONTROLLER_CLEARED;
+        ev.reply.ruling = stop_ruling(&facts, (struct stop_policy){.forced = ask->terms.force != FORCE_NONE});
+        if (ev.reply.ruling.decision == RULING_GO) {
+                ev.reply.state = CONTROLLER_CLEARED;
         } else {
-                ev.type = DRAIN_EV_CONTROLLER_REFUSAL;
-                ev.refusal = REFUSAL_WAIT;
+                ev.reply.kind = RESPONSE_WAIT;
         }
         return ev;
 }

@@ -60,38 +60,37 @@ static struct drain_event respond_to(int32_t node, const struct stop_request *as
 {
         bool is_forced = ask->terms.force == FORCE_BY_OPERATOR;
         struct stop_facts facts = scene.facts;
-        struct drain_event ev = {
-                .type = DRAIN_EV_CONTROLLER_REFUSAL, .endpoint = -1, .refusal = REFUSAL_DENIED};
+        struct drain_event ev = {.type = DRAIN_EV_REPLY, .endpoint = -1, .reply.kind = RESPONSE_DENIED};
 
         (void)node;
         if (scene.unreachable)
-                return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED, .endpoint = -1};
+                return (struct drain_event){.type = DRAIN_EV_REPLY, .endpoint = -1};
         if (scene.denies)
                 return ev;
         scene_view_add_exits(ask, attempt, scene.gate.limits.budgets, scene.is_evicting, scene.now_ms,
                              &facts);
-        ev.ruling =
+        ev.reply.ruling =
                 stop_ruling(&facts, (struct stop_policy){.forced = is_forced, .ignores_holders = is_forced});
-        ev.queue = (struct queue_report){.known = true, .all_stopping = scene.all_stopping};
+        ev.reply.queue = (struct queue_report){.known = true, .all_stopping = scene.all_stopping};
         ev.ahead.turn = scene.queue_moves ? 1 + scene.now_ms / TURN_MS : 0;
-        ev.controller.generation = ev.controller.epoch = DRAIN_UNKNOWN;
-        ev.controller.rf1_led = facts.cure[CAUSE_SINGLE_REPLICA] != STOP_WAIT_NOTHING;
+        ev.reply.generation = ev.reply.epoch = DRAIN_UNKNOWN;
+        ev.reply.rf1_led = facts.cure[CAUSE_SINGLE_REPLICA] != STOP_WAIT_NOTHING;
         if (scene.client.core.call == DRAIN_CALL_DELETE) {
                 scene.holds_slot = scene.has_place = false;
-                ev.type = DRAIN_EV_CONTROLLER_ANSWER;
+                ev.reply.kind = RESPONSE_OK;
         } else if (scene.client.core.call == DRAIN_CALL_LOOK) {
-                ev.type = DRAIN_EV_CONTROLLER_ANSWER;
-        } else if (ev.ruling.decision == RULING_WAIT) {
+                ev.reply.kind = RESPONSE_OK;
+        } else if (ev.reply.ruling.decision == RULING_WAIT) {
                 scene.has_place = true;
-                ev.refusal = REFUSAL_WAIT;
-        } else if (ev.ruling.cause == CAUSE_OFFLINE) {
-                ev.refusal = REFUSAL_UNKNOWN_NODE;
-        } else if (ev.ruling.decision == RULING_GO) {
+                ev.reply.kind = RESPONSE_WAIT;
+        } else if (ev.reply.ruling.cause == CAUSE_OFFLINE) {
+                ev.reply.kind = RESPONSE_UNKNOWN_NODE;
+        } else if (ev.reply.ruling.decision == RULING_GO) {
                 scene.holds_slot = true;
-                ev.controller.ours = ev.ruling.cause != CAUSE_SLOTLESS_TURN;
-                ev.type = DRAIN_EV_CONTROLLER_ANSWER;
-                ev.controller.state = ev.ruling.cause == CAUSE_CLUSTER_SHUTDOWN ? CONTROLLER_CLUSTER_STOP
-                                                                                : CONTROLLER_CLEARED;
+                ev.reply.drain_id[0] = ev.reply.ruling.cause != CAUSE_SLOTLESS_TURN ? 'd' : '\0';
+                ev.reply.kind = RESPONSE_OK;
+                ev.reply.state = ev.reply.ruling.cause == CAUSE_CLUSTER_SHUTDOWN ? CONTROLLER_CLUSTER_STOP
+                                                                                 : CONTROLLER_CLEARED;
         }
         return ev;
 }

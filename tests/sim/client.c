@@ -3,7 +3,6 @@
 /* The simulated brokers report no counts of abandoned records, so their proof follows from the event. */
 static void add_proof(struct drain_event *ev, bool is_kafka)
 {
-        ev->proof.is_fenced |= is_kafka && ev->refusal == REFUSAL_UNKNOWN_NODE;
         if (ev->type == DRAIN_EV_BROKER_FAILED) {
                 ev->proof.source =
                         !is_kafka && ev->probe.contact == CONTACT_HANGS ? PROOF_HANG : PROOF_SILENCE;

@@ -85,26 +85,16 @@ static enum admission_action read_cluster(const struct fake_gate *g, struct admi
 
 static enum admission_action drain(const struct fake_gate *g, struct admission *a)
 {
-        static const int statuses[N_DRAIN_REFUSALS] = {[REFUSAL_DENIED] = DRIVER_DENIED,
-                                                       [REFUSAL_UNKNOWN_NODE] = DRIVER_UNKNOWN_BROKER,
-                                                       [REFUSAL_WAIT] = DRIVER_WAIT};
+        static const struct drain_details details;
         struct stop_attempt attempt;
         const struct stop_request ask = admission_request(a, 0, &attempt);
-        struct controller_result result = {.message = "", .slot = &(struct slot_info){0}};
-        struct drain_answer answer = {0};
-        struct drain_event ev;
+        const struct drain_event ev = g->drain(a->node, &ask, &attempt);
+        const struct controller_result result = {.error = ev.reply.kind == RESPONSE_NONE ? -EIO : 0,
+                                                 .message = "",
+                                                 .reply = ev.reply,
+                                                 .details = &details};
 
-        ev = g->drain(a->node, &ask, &attempt);
-        result.error = ev.type == DRAIN_EV_CONTROLLER_FAILED ? -EIO : 0;
-        result.http_status = ev.type == DRAIN_EV_CONTROLLER_ANSWER ? DRIVER_OK : statuses[ev.refusal];
-        result.ruling = ev.ruling;
         a->ahead = ev.ahead;
-        if (ev.type == DRAIN_EV_CONTROLLER_ANSWER) {
-                answer.state = ev.controller.state;
-                answer.remaining = ev.controller.remaining;
-                answer.drain_id[0] = ev.controller.ours ? 'd' : '\0';
-                result.drain = &answer;
-        }
         return admission_on_reply(a, ADMISSION_DRAIN, &result, false);
 }
 

@@ -20,8 +20,7 @@ struct fake_gate {
         bool has_controller;
         bool is_new; /* it has never seen the cluster with a controller */
         struct wait_limits limits;
-        /* Requests the drain, and returns the response in the form in which a stop hook gets it. `ours` says
-         * that the drain holds the slot. */
+        /* Requests the drain, and returns the response in the form in which a stop hook gets it. */
         struct drain_event (*drain)(int32_t id, const struct stop_request *ask,
                                     const struct stop_attempt *attempt);
 

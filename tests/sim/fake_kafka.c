@@ -1,5 +1,7 @@
 #include "fake_kafka.h"
 
+#include "driver/kafka/reply_core.h"
+
 #include <assert.h>
 #include <string.h>
 
@@ -564,52 +566,23 @@ struct step_reply fake_serve(struct fake_kafka *k, struct fake_client *c)
 
 /* --- what a stop hook sees --- */
 
-static void describe_wait(const struct step *s, struct drain_event *ev)
+struct drain_event fake_event_of(const struct step *s)
 {
-        const struct slot_drain *h = step_rival(s, s->broker) ?: slot_holder(s->slot);
-        bool is_unsafe = !stop_cause_is_slot(ev->ruling.cause);
+        struct drain_event ev = {.type = DRAIN_EV_REPLY, .reply = step_drain_reply(s)};
+        const struct slot_drain *h;
 
-        ev->refusal = REFUSAL_WAIT;
-        ev->ahead.left[PROGRESS_UNSAFE] = is_unsafe && s->judged ? s->check->sum.gate : 0;
+        if (ev.reply.kind == RESPONSE_OK)
+                drain_reply_derive_ruling(&ev.reply, false);
+        if (!drain_reply_waits(&ev.reply))
+                return ev;
+        ev.ahead = drain_reply_progress(&ev.reply);
+        h = step_shown_holder(s, s->broker);
         if (h) {
                 const struct return_progress back = step_return_of(s, h);
 
-                ev->ahead.turn = h->started_ms + h->broker + 1;
-                ev->ahead.awaited = h->broker + 1;
-                ev->ahead.left[PROGRESS_STAGES] = h->left_ms == 0 ? 3 : 1 + step_holder_is_down(s, h);
-                ev->ahead.left[PROGRESS_SETTLING] = back.settle_left_ms;
-                ev->ahead.left[PROGRESS_LEADERS] = back.leaders_owed;
+                ev.ahead.awaited = h->broker + 1;
+                ev.ahead.left[PROGRESS_SETTLING] = back.settle_left_ms;
+                ev.ahead.left[PROGRESS_LEADERS] = back.leaders_owed;
         }
-}
-
-struct drain_event fake_event_of(const struct step *s)
-{
-        static const enum controller_drain_state states[] = {[STATE_DRAINING] = CONTROLLER_DRAINING,
-                                                             [STATE_INCOMPLETE] = CONTROLLER_INCOMPLETE,
-                                                             [STATE_CLEARED] = CONTROLLER_CLEARED,
-                                                             [STATE_DRAINED] = CONTROLLER_DRAINED,
-                                                             [STATE_CLUSTER_STOP] = CONTROLLER_CLUSTER_STOP};
-        struct drain_event ev = {.type = DRAIN_EV_CONTROLLER_REFUSAL,
-                                 .ruling = s->reply.ruling,
-                                 .controller = {.remaining = s->remaining, .generation = DRAIN_UNKNOWN}};
-
-        switch (s->reply.kind) {
-        case REPLY_STATE:
-                ev.type = DRAIN_EV_CONTROLLER_ANSWER;
-                ev.controller.state = states[s->reply.state];
-                break;
-        case REPLY_WAIT:
-                describe_wait(s, &ev);
-                break;
-        case REPLY_REJECT:
-                ev.refusal = REFUSAL_DENIED;
-                break;
-        case REPLY_UNKNOWN_NODE:
-                ev.refusal = REFUSAL_UNKNOWN_NODE;
-                return ev;
-        default:
-                return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED};
-        }
-        ev.queue = step_queue(s);
         return ev;
 }

@@ -102,5 +102,5 @@ bool fake_append(struct fake_kafka *k, const struct fake_record *r);
 void fake_acknowledge(const struct fake_kafka *k, struct fake_client *c, bool valid);
 /* Serves c->request without faults, and returns the reply. */
 struct step_reply fake_serve(struct fake_kafka *k, struct fake_client *c);
-/* The event that a stop hook gets for the reply of @s, as from sidecar/driver/kafka/reply.c. */
+/* The event that a stop hook gets for the reply of @s, with the holder's forecast. */
 struct drain_event fake_event_of(const struct step *s);

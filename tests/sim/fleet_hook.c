@@ -91,19 +91,17 @@ static struct drain_event query_cluster(struct sim_client *c, const struct stop_
         judge_request(m);
         ev = fleet.backend->respond(m, &q);
 
-        ev.controller.ours = true;
-        ev.controller.needed = ev.ruling.decision == RULING_WAIT && !s->forced;
-        if (ev.refusal == REFUSAL_WAIT) {
-                ev.ahead.left[PROGRESS_POSITION] = ev.queue.position;
+        if (ev.reply.kind == RESPONSE_WAIT) {
+                ev.ahead.left[PROGRESS_POSITION] = ev.reply.queue.position;
                 if (fleet.pace == PACE_BACKLOG && fleet.has_controller)
                         add_backlog(&ev.ahead);
         }
-        if (fleet.trace && (ev.ruling.cause != s->client.core.ruling.cause ||
-                            ev.queue.all_stopping != s->client.core.all_stopping))
+        if (fleet.trace && (ev.reply.ruling.cause != s->client.core.ruling.cause ||
+                            ev.reply.queue.all_stopping != s->client.core.all_stopping))
                 printf("%5lld s: node %d receives refusal %d, cause %s, position %d%s\n",
-                       (long long)(fleet.now_ms / SECOND), m->id, (int)ev.refusal,
-                       stop_cause_name(ev.ruling.cause) ?: "none", ev.queue.position,
-                       ev.queue.all_stopping ? ", all stopping" : "");
+                       (long long)(fleet.now_ms / SECOND), m->id, (int)ev.reply.kind,
+                       stop_cause_name(ev.reply.ruling.cause) ?: "none", ev.reply.queue.position,
+                       ev.reply.queue.all_stopping ? ", all stopping" : "");
         return ev;
 }
 

@@ -85,7 +85,7 @@ static struct ruling decision_of(const struct step_reply *r)
 {
         if (r->kind == REPLY_UNKNOWN_NODE)
                 return (struct ruling){RULING_GO, CAUSE_OFFLINE, GAP_NONE};
-        if (r->state == STATE_CLUSTER_STOP)
+        if (r->state == CONTROLLER_CLUSTER_STOP)
                 return (struct ruling){RULING_GO, CAUSE_CLUSTER_SHUTDOWN, GAP_NONE};
         return r->ruling;
 }
@@ -119,7 +119,7 @@ static struct drain_event respond(struct member *m, const struct request *q)
         }
         if (!fleet.has_broker && !m->stop.declares &&
             !step_cluster_stops(&(struct step){.client = &c->memory, .now_ms = k->now_ms}))
-                return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED};
+                return (struct drain_event){.type = DRAIN_EV_REPLY};
         c->ask = *q->ask;
         c->attempt = *q->attempt;
         c->request = (struct driver_request){.op = q->call == DRAIN_CALL_PUT ? DRIVER_DRAIN_START

@@ -183,14 +183,14 @@ void __wrap_drain_handle(struct drain *d, const struct drain_event *event, int64
                 t->at_limit = LIMIT_STOPS;
         if (removed.kind == BLOCK_FORCE && t->force == FORCE_BY_OPERATOR)
                 t->force = FORCE_BY_POLICY;
-        ev.queue.all_stopping &= removed.kind != BLOCK_SHUTDOWN || t->at_limit != LIMIT_NONE;
+        ev.reply.queue.all_stopping &= removed.kind != BLOCK_SHUTDOWN || t->at_limit != LIMIT_NONE;
         if (removed.kind == FAILURE && ev.probe.contact == removed.which)
                 ev.probe = (struct node_probe){0};
         /* The Kafka driver gives this ruling without stop_ruling(). */
         if (removed.kind == CAUSE && removed.which == CAUSE_SHUTDOWN_SPREADS &&
-            ev.ruling.cause == removed.which) {
-                ev.type = DRAIN_EV_CONTROLLER_ANSWER;
-                ev.controller.state = CONTROLLER_CLUSTER_STOP;
+            ev.reply.ruling.cause == removed.which) {
+                ev.reply.kind = RESPONSE_OK;
+                ev.reply.state = CONTROLLER_CLUSTER_STOP;
         }
         __real_drain_handle(d, &ev, now_ms, ret);
 }

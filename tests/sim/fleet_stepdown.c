@@ -175,10 +175,10 @@ static void drain(const struct member *m, struct drain_event *ev)
         (void)check(m, &ask);
         if (needed && ask.facts.cure[CAUSE_REPLICAS] == STOP_WAIT_NOTHING)
                 ask.facts.cure[CAUSE_REPLICAS] = STOP_WAIT_CATCH_UP;
-        ev->ruling = rule(&ask, m->stop.forced || fleet.policy_forces);
-        ev->controller.state = needed || fleet_leaders(m) > 0 ? CONTROLLER_INCOMPLETE : CONTROLLER_DRAINED;
+        ev->reply.ruling = rule(&ask, m->stop.forced || fleet.policy_forces);
+        ev->reply.state = needed || fleet_leaders(m) > 0 ? CONTROLLER_INCOMPLETE : CONTROLLER_DRAINED;
         if (slot_in_shutdown(&slot))
-                ev->controller.state = CONTROLLER_CLUSTER_STOP;
+                ev->reply.state = CONTROLLER_CLUSTER_STOP;
 }
 
 static void describe_holder(const struct slot_holder *h, struct progress *ahead)
@@ -198,19 +198,18 @@ static void request_slot(struct member *m, const struct request *q, struct drain
         const struct ruling predicted = predicts ? rule(&ask, false) : (struct ruling){0};
         enum slot_verdict verdict = take(m, q, ask);
 
-        ev->ruling = rule(&ask, false);
+        ev->reply.ruling = rule(&ask, false);
         if (predicts && verdict != SLOT_OVER)
                 judge_prediction(m, q, predicted,
                                  (struct ruling){verdict == SLOT_GRANTED ? RULING_GO : RULING_WAIT,
-                                                 ev->ruling.cause, ev->ruling.gap});
+                                                 ev->reply.ruling.cause, ev->reply.ruling.gap});
         if (verdict == SLOT_GRANTED && begins)
                 m->stop.drain_ms = granted_ms = fleet.now_ms;
         if (verdict == SLOT_GRANTED)
                 return;
-        ev->type = DRAIN_EV_CONTROLLER_REFUSAL;
-        ev->refusal = verdict == SLOT_OVER ? REFUSAL_UNDONE : REFUSAL_WAIT;
+        ev->reply.kind = verdict == SLOT_OVER ? RESPONSE_UNDONE : RESPONSE_WAIT;
         if (verdict != SLOT_OVER)
-                ev->ruling = ruling_of_refusal(ev->ruling, verdict != SLOT_UNSAFE);
+                ev->reply.ruling = ruling_of_refusal(ev->reply.ruling, verdict != SLOT_UNSAFE);
         ev->ahead.left[PROGRESS_UNSAFE] = verdict == SLOT_UNSAFE ? unsafe : 0;
         if (slot.n_holders > 0)
                 describe_holder(slot_shown_to(&slot, m->id), &ev->ahead);
@@ -219,24 +218,25 @@ static void request_slot(struct member *m, const struct request *q, struct drain
 static struct drain_event respond(struct member *m, const struct request *q)
 {
         const struct slot_now now = clock_now();
-        struct drain_event ev = {.type = DRAIN_EV_CONTROLLER_ANSWER,
-                                 .controller = {.generation = generation, .epoch = m->node->starts}};
+        struct drain_event ev = {.type = DRAIN_EV_REPLY,
+                                 .reply.kind = RESPONSE_OK,
+                                 .reply.generation = generation,
+                                 .reply.epoch = m->node->starts};
 
         if (!fleet.has_controller)
-                return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED};
+                return (struct drain_event){.type = DRAIN_EV_REPLY};
         if (!m->node->listed)
-                return (struct drain_event){.type = DRAIN_EV_CONTROLLER_REFUSAL,
-                                            .refusal = REFUSAL_UNKNOWN_NODE};
+                return (struct drain_event){.type = DRAIN_EV_REPLY, .reply.kind = RESPONSE_UNKNOWN_NODE};
         if (m->stop.client.core.epoch != DRAIN_UNKNOWN && m->stop.client.core.epoch < m->node->starts)
-                return (struct drain_event){.type = DRAIN_EV_CONTROLLER_REFUSAL, .refusal = REFUSAL_STALE};
+                return (struct drain_event){.type = DRAIN_EV_REPLY, .reply.kind = RESPONSE_STALE};
         settle();
         slot_renew(&slot, m->id, &now);
         if (q->call == DRAIN_CALL_PUT)
                 request_slot(m, q, &ev);
         if (drain_of(m->id))
                 drain(m, &ev);
-        ev.controller.remaining = fleet_leaders(m);
-        ev.queue = queue_forecast(slot_queue(&slot, m->id, peers, n_peers, &now));
+        ev.reply.remaining = fleet_leaders(m);
+        ev.reply.queue = queue_forecast(slot_queue(&slot, m->id, peers, n_peers, &now));
         return ev;
 }
 

@@ -25,10 +25,9 @@ static struct drain_event drain(int32_t id, const struct stop_request *ask,
         client.attempt = *attempt;
         (void)serve(DRIVER_DRAIN_START, id, ask);
         ev = fake_event_of(&client.step);
-        ev.controller.ours = step_active_drain(&client.step, id) != NULL;
         incident_add_backlog(&ev.ahead);
-        if (ev.ruling.cause != CAUSE_NONE)
-                incident_trace(id, stop_cause_name(ev.ruling.cause));
+        if (ev.reply.ruling.cause != CAUSE_NONE)
+                incident_trace(id, stop_cause_name(ev.reply.ruling.cause));
         return ev;
 }
 

@@ -93,15 +93,10 @@ static struct drain_event query_cluster(struct sim_client *c, const struct stop_
                     c->core.call == DRAIN_CALL_LOOK ? NULL : ask);
         h->client.attempt = (struct stop_attempt){0};
         ev = fake_event_of(&h->client.step);
-
-        ev.controller.ours = true;
-        ev.controller.rf1_led = count_single_replicas(id);
-        if (ev.refusal == REFUSAL_WAIT) {
-                ev.ahead.left[PROGRESS_POSITION] = ev.queue.position;
+        if (ev.reply.kind == RESPONSE_WAIT)
                 incident_add_backlog(&ev.ahead);
-        }
-        if (ev.ruling.cause != c->core.ruling.cause && ev.ruling.cause != CAUSE_NONE)
-                incident_trace(id, stop_cause_name(ev.ruling.cause));
+        if (ev.reply.ruling.cause != c->core.ruling.cause && ev.reply.ruling.cause != CAUSE_NONE)
+                incident_trace(id, stop_cause_name(ev.reply.ruling.cause));
         return ev;
 }
 

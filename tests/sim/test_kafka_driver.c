@@ -231,7 +231,7 @@ static void check_safety(const struct actor *a)
 
 static bool is_verdict(const struct step_reply *r)
 {
-        return r->kind == REPLY_STATE && (r->state == STATE_CLEARED || r->state == STATE_DRAINED);
+        return r->kind == REPLY_STATE && (r->state == CONTROLLER_CLEARED || r->state == CONTROLLER_DRAINED);
 }
 
 static bool commits_verdict(const struct actor *a)
@@ -257,9 +257,9 @@ static void check_decision(const struct actor *a)
 {
         const struct step_reply *r = &a->client.step.reply;
 
-        if (a->next == STEP_REPLY && r->kind == REPLY_STATE && r->state == STATE_CLUSTER_STOP)
+        if (a->next == STEP_REPLY && r->kind == REPLY_STATE && r->state == CONTROLLER_CLUSTER_STOP)
                 check_shutdown();
-        if (commits_verdict(a) && r->state == STATE_DRAINED)
+        if (commits_verdict(a) && r->state == CONTROLLER_DRAINED)
                 expect(a->led == 0, "a drained broker leads");
         if ((commits_verdict(a) && r->ruling.gap == GAP_NONE) ||
             (a->next == STEP_REPLY && r->kind == REPLY_REJECT && r->ruling.gap == GAP_NO_SLOT))
@@ -480,13 +480,13 @@ static void take_reply(struct actor *a)
         a->busy = false;
         if (op == DRIVER_RESTARTED)
                 a->must_report_restart = r->kind != REPLY_DONE;
-        else if (op == DRIVER_DRAIN_START && (is_verdict(r) || r->state == STATE_CLUSTER_STOP))
+        else if (op == DRIVER_DRAIN_START && (is_verdict(r) || r->state == CONTROLLER_CLUSTER_STOP))
                 a->phase = HOLDING;
         else if (r->kind == REPLY_DONE || r->kind == REPLY_REJECT || r->kind == REPLY_UNKNOWN_NODE ||
                  r->kind == REPLY_STALE || r->kind == REPLY_UNDONE)
                 a->phase = IDLE;
-        sim.cleared += op == DRIVER_DRAIN_START && is_verdict(r) && r->state == STATE_CLEARED;
-        sim.drained += op == DRIVER_DRAIN_START && is_verdict(r) && r->state == STATE_DRAINED;
+        sim.cleared += op == DRIVER_DRAIN_START && is_verdict(r) && r->state == CONTROLLER_CLEARED;
+        sim.drained += op == DRIVER_DRAIN_START && is_verdict(r) && r->state == CONTROLLER_DRAINED;
         sim.rejected += r->kind == REPLY_REJECT;
 }
 
@@ -683,7 +683,7 @@ static void check_recovery(void)
         a->client.memory.drain_on_stop = false;
         request_stop(a, true, false);
         prepare_request(a);
-        expect(fake_serve(k, &a->client).state == STATE_CLEARED, "a safe stop is not cleared");
+        expect(fake_serve(k, &a->client).state == CONTROLLER_CLEARED, "a safe stop is not cleared");
 }
 
 static bool breaks_an_invariant(uint64_t seed)

@@ -37,7 +37,7 @@ static struct step_reply request(int32_t node, enum driver_op op)
 
 static bool is_cleared(int32_t node)
 {
-        return request(node, DRIVER_DRAIN_START).state == STATE_CLEARED;
+        return request(node, DRIVER_DRAIN_START).state == CONTROLLER_CLEARED;
 }
 
 static void a_broker_of_another_rack_queues_unless_it_is_leaving(void **state)

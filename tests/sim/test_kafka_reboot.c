@@ -61,7 +61,7 @@ static void bring_back(int32_t node)
 
 static void assert_cleared(struct step_reply reply, enum stop_gap gap)
 {
-        assert_int_equal(reply.state, STATE_CLEARED);
+        assert_int_equal(reply.state, CONTROLLER_CLEARED);
         assert_int_equal(reply.ruling.gap, gap);
 }
 
@@ -83,7 +83,7 @@ static void reboot_all_hosts(unsigned seed)
         for (int steps = 0; back < FAKE_NODES && steps < 5000; steps++) {
                 int32_t id = 1 + rand_r(&seed) % FAKE_NODES;
 
-                if (phase[id] == RUNS && stop(id).state == STATE_CLEARED) {
+                if (phase[id] == RUNS && stop(id).state == CONTROLLER_CLEARED) {
                         assert_cleared(clients[id].step.reply, GAP_NONE);
                         for (int32_t other = 1; other <= FAKE_NODES; other++)
                                 assert_true(other == neighbour_of(id) || phase[other] == RUNS ||

@@ -32,7 +32,7 @@ static struct step_reply stop(int32_t node)
         return fake_serve(&kafka, c);
 }
 
-static void assert_reply(struct step_reply reply, enum step_state state, enum stop_gap gap)
+static void assert_reply(struct step_reply reply, enum controller_drain_state state, enum stop_gap gap)
 {
         assert_int_equal(reply.kind, REPLY_STATE);
         assert_int_equal(reply.state, state);
@@ -54,7 +54,7 @@ static void a_backlog_keeps_the_stop_waiting_without_the_slot(void **state)
                 kafka.now_ms += FAKE_LEASE_MS;
         }
         kafka.now.nodes[2].lacks = 0;
-        assert_reply(stop(1), STATE_CLEARED, GAP_NONE);
+        assert_reply(stop(1), CONTROLLER_CLEARED, GAP_NONE);
 }
 
 static void a_stuck_follower_is_no_spare_but_may_restart(void **state)
@@ -62,7 +62,7 @@ static void a_stuck_follower_is_no_spare_but_may_restart(void **state)
         (void)state;
         kafka.now.partitions[2].leader = 1;
         assert_waits(stop(3), CAUSE_SPARE_BEHIND);
-        assert_reply(stop(2), STATE_CLEARED, GAP_NONE);
+        assert_reply(stop(2), CONTROLLER_CLEARED, GAP_NONE);
 }
 
 static void a_stuck_follower_that_no_partition_needs_delays_no_other_follower(void **state)
@@ -70,7 +70,7 @@ static void a_stuck_follower_that_no_partition_needs_delays_no_other_follower(vo
         (void)state;
         kafka.now.partitions[2].leader = 1;
         kafka.now.partitions[0].min_isr = 1;
-        assert_reply(stop(3), STATE_CLEARED, GAP_NONE);
+        assert_reply(stop(3), CONTROLLER_CLEARED, GAP_NONE);
 }
 
 static void a_holder_whose_stop_becomes_unsafe_releases_the_slot_unless_it_has_a_verdict(void **state)
@@ -80,7 +80,7 @@ static void a_holder_whose_stop_becomes_unsafe_releases_the_slot_unless_it_has_a
 
                 (void)set_up(state);
                 kafka.now.nodes[2].lacks = 0;
-                assert_reply(stop(1), STATE_CLEARED, GAP_NONE);
+                assert_reply(stop(1), CONTROLLER_CLEARED, GAP_NONE);
                 if (!has_verdict)
                         slot_holder(&kafka.slot)->ready_ms = 0;
                 kafka.now.nodes[2].lacks = 5;
@@ -258,9 +258,9 @@ static void orders_that_wait_for_their_broker_delay_a_drain_but_no_stop(void **s
                         fake_leave_isr(p, 1);
         }
         clients[3].ask.before_stop = false;
-        assert_reply(stop(3), STATE_DRAINING, GAP_NONE);
+        assert_reply(stop(3), CONTROLLER_DRAINING, GAP_NONE);
         clients[3].ask.before_stop = clients[3].memory.drain_on_stop = true;
-        assert_reply(stop(3), STATE_CLEARED, GAP_NONE);
+        assert_reply(stop(3), CONTROLLER_CLEARED, GAP_NONE);
 }
 
 static void a_further_failure_does_not_protect_a_stop_that_has_waited(void **state)
@@ -270,14 +270,14 @@ static void a_further_failure_does_not_protect_a_stop_that_has_waited(void **sta
         fake_leave_isr(&kafka.now.partitions[1], 3);
         assert_waits(stop(1), CAUSE_REPLICAS);
         fake_leave_isr(&kafka.now.partitions[1], 1);
-        assert_reply(stop(1), STATE_CLEARED, GAP_UNSAFE);
+        assert_reply(stop(1), CONTROLLER_CLEARED, GAP_UNSAFE);
 }
 
 static void a_host_without_elections_overrides_the_policy_of_a_roll(void **state)
 {
         (void)state;
         clients[2].memory.back.leaders_ms = 120000;
-        assert_reply(stop(2), STATE_CLEARED, GAP_NONE);
+        assert_reply(stop(2), CONTROLLER_CLEARED, GAP_NONE);
         clients[2].memory.back.leaders_ms = 0;
         clients[2].request.local_stop = true;
         (void)fake_serve(&kafka, &clients[2]);
@@ -289,10 +289,10 @@ static void a_stop_leaves_followers_that_always_trail_to_kafka(void **state)
         (void)state;
         kafka.now.nodes[2].lacks = 0;
         kafka.successors_trail = clients[1].memory.drain_on_stop = true;
-        assert_reply(stop(1), STATE_DRAINING, GAP_NONE);
-        assert_reply(stop(1), STATE_DRAINING, GAP_NONE);
+        assert_reply(stop(1), CONTROLLER_DRAINING, GAP_NONE);
+        assert_reply(stop(1), CONTROLLER_DRAINING, GAP_NONE);
         kafka.now_ms += 15000;
-        assert_reply(stop(1), STATE_CLEARED, GAP_NONE);
+        assert_reply(stop(1), CONTROLLER_CLEARED, GAP_NONE);
 }
 
 static void a_forced_or_hurried_stop_counts_the_records_and_elects_no_replica(void **state)
@@ -303,7 +303,7 @@ static void a_forced_or_hurried_stop_counts_the_records_and_elects_no_replica(vo
                 kafka.now.nodes[3].lacks = 7;
                 clients[1].ask.terms.force = i & 1 ? FORCE_BY_DEADLINE : FORCE_BY_OPERATOR;
                 clients[1].memory.drain_on_stop = i & 2;
-                assert_reply(stop(1), STATE_CLEARED, GAP_RECORDS_AT_RISK);
+                assert_reply(stop(1), CONTROLLER_CLEARED, GAP_RECORDS_AT_RISK);
                 assert_int_equal(step_shortfall(&clients[1].step).records, 7);
                 assert_int_equal(fake_leaders(&kafka, 1), 1);
         }
@@ -314,9 +314,9 @@ static void a_stop_in_a_cluster_shutdown_reports_the_records(void **state)
         (void)state;
         clients[1].ask.cluster_stop = true;
         clients[1].ask.terms.force = FORCE_BY_OPERATOR;
-        assert_reply(stop(1), STATE_CLUSTER_STOP, GAP_RECORDS_AT_RISK);
+        assert_reply(stop(1), CONTROLLER_CLUSTER_STOP, GAP_RECORDS_AT_RISK);
         kafka.now.nodes[2].lacks = 0;
-        assert_reply(stop(1), STATE_CLUSTER_STOP, GAP_NONE);
+        assert_reply(stop(1), CONTROLLER_CLUSTER_STOP, GAP_NONE);
 }
 
 static void a_start_that_is_not_recorded_ends_the_shutdown_for_its_own_node(void **state)
@@ -325,17 +325,17 @@ static void a_start_that_is_not_recorded_ends_the_shutdown_for_its_own_node(void
         kafka.now.nodes[2].lacks = 0;
         clients[1].ask.cluster_stop = true;
         clients[1].ask.terms.force = FORCE_BY_OPERATOR;
-        assert_reply(stop(1), STATE_CLUSTER_STOP, GAP_NONE);
+        assert_reply(stop(1), CONTROLLER_CLUSTER_STOP, GAP_NONE);
         kafka.now_ms += 10000;
         kafka.slot_unusable = true;
         clients[2].request = (struct driver_request){.op = DRIVER_RESTARTED, .broker = 2};
         (void)fake_serve(&kafka, &clients[2]);
         kafka.slot_unusable = false;
-        assert_reply(stop(3), STATE_CLUSTER_STOP, GAP_NONE);
-        assert_reply(stop(2), STATE_CLEARED, GAP_NONE);
+        assert_reply(stop(3), CONTROLLER_CLUSTER_STOP, GAP_NONE);
+        assert_reply(stop(2), CONTROLLER_CLEARED, GAP_NONE);
         clients[2].ask.cluster_stop = true;
         clients[2].ask.terms.force = FORCE_BY_OPERATOR;
-        assert_reply(stop(2), STATE_CLUSTER_STOP, GAP_NONE);
+        assert_reply(stop(2), CONTROLLER_CLUSTER_STOP, GAP_NONE);
 }
 
 static void unknown_log_ends_are_not_taken_for_copied_records(void **state)
@@ -344,7 +344,7 @@ static void unknown_log_ends_are_not_taken_for_copied_records(void **state)
         kafka.now.nodes[2].lacks = LAG_UNKNOWN;
         assert_waits(stop(1), CAUSE_UNREPLICATED);
         clients[1].ask.terms.force = FORCE_BY_OPERATOR;
-        assert_reply(stop(1), STATE_CLEARED, GAP_RECORDS_AT_RISK);
+        assert_reply(stop(1), CONTROLLER_CLEARED, GAP_RECORDS_AT_RISK);
         assert_int_equal(step_shortfall(&clients[1].step).records, LAG_UNKNOWN);
 }
 
@@ -356,7 +356,7 @@ static void a_silent_leader_stops_with_its_records_at_risk(void **state)
         kafka.now.partitions[0].leader = 2; /* where this client reads the slot */
         assert_int_equal(stop(1).ruling.cause, CAUSE_BROKER_SILENT);
         kafka.now_ms += clients[1].memory.budgets.silent_ms;
-        assert_reply(stop(1), STATE_CLEARED, GAP_RECORDS_AT_RISK);
+        assert_reply(stop(1), CONTROLLER_CLEARED, GAP_RECORDS_AT_RISK);
 }
 
 static void the_last_in_sync_replica_breaks_a_cycle_only_if_kafka_awaits_its_disk(void **state)

@@ -52,7 +52,7 @@ static void given_node_1_restarted(int64_t settle_ms, int64_t leaders_ms, bool d
         clients[1].memory.back = (struct return_policy){settle_ms, leaders_ms};
         clients[1].memory.drain_on_stop = demote;
         assert_int_equal(fake_leaders(&kafka, 1), 1);
-        while (request(1, DRIVER_DRAIN_START).state == STATE_DRAINING)
+        while (request(1, DRIVER_DRAIN_START).state == CONTROLLER_DRAINING)
                 continue;
         fake_start(&kafka, 1);
         (void)request(1, DRIVER_RESTARTED);

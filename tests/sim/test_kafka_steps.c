@@ -55,7 +55,7 @@ static void bring_back(int32_t node)
 
 static void assert_cleared(struct step_reply reply, enum stop_gap gap)
 {
-        assert_int_equal(reply.state, STATE_CLEARED);
+        assert_int_equal(reply.state, CONTROLLER_CLEARED);
         assert_int_equal(reply.ruling.gap, gap);
 }
 
@@ -306,9 +306,9 @@ static void a_slow_clock_does_not_extend_a_cluster_shutdown(void **state)
         options.cluster_stop = true;
         assert_int_equal(stop(1).ruling.cause, CAUSE_SHUTDOWN_SPREADS);
         kafka.now_ms += 5000;
-        assert_int_equal(stop(1).state, STATE_CLUSTER_STOP);
+        assert_int_equal(stop(1).state, CONTROLLER_CLUSTER_STOP);
         options.cluster_stop = false;
-        assert_int_equal(stop(2).state, STATE_CLUSTER_STOP);
+        assert_int_equal(stop(2).state, CONTROLLER_CLUSTER_STOP);
         kafka.now_ms += WAIT_OVERRIDE_MS;
         clients[3].skew_ms = -TWENTY_MINUTES_MS;
         assert_cleared(stop(3), GAP_NONE);
@@ -335,7 +335,7 @@ static void declare_during_an_outage(void)
         options.cluster_stop = true;
         assert_int_equal(stop(3).ruling.gap, GAP_NO_SLOT);
         options.cluster_stop = false;
-        assert_int_equal(stop(3).state, STATE_CLUSTER_STOP);
+        assert_int_equal(stop(3).state, CONTROLLER_CLUSTER_STOP);
         bring_back(1);
         bring_back(2);
 }
@@ -351,7 +351,7 @@ static void a_declaration_that_was_not_recorded_ends_with_the_outage(void **stat
         assert_int_equal(request(3, DRIVER_UPKEEP).kind, REPLY_DONE);
         take_down(1);
         take_down(2);
-        assert_int_not_equal(stop(3).state, STATE_CLUSTER_STOP);
+        assert_int_not_equal(stop(3).state, CONTROLLER_CLUSTER_STOP);
 }
 
 static void stops_of_all_brokers_are_a_cluster_shutdown(void **state)
@@ -364,7 +364,7 @@ static void stops_of_all_brokers_are_a_cluster_shutdown(void **state)
         assert_int_equal(stop(3).ruling.cause, CAUSE_SHUTDOWN_SPREADS);
         assert_int_equal(stop(2).ruling.cause, CAUSE_SHUTDOWN_SPREADS);
         kafka.now_ms += 5000;
-        assert_int_equal(stop(2).state, STATE_CLUSTER_STOP);
+        assert_int_equal(stop(2).state, CONTROLLER_CLUSTER_STOP);
 }
 
 static void an_undo_keeps_another_clients_order_and_ends_the_drain_for_good(void **state)
@@ -375,8 +375,8 @@ static void an_undo_keeps_another_clients_order_and_ends_the_drain_for_good(void
         for (int changed = 0; changed < 2; changed++) {
                 given(FAKE_COMBINED);
                 options.before_stop = false;
-                assert_int_equal(stop(1).state, STATE_DRAINING);
-                assert_int_equal(stop(1).state, STATE_DRAINED);
+                assert_int_equal(stop(1).state, CONTROLLER_DRAINING);
+                assert_int_equal(stop(1).state, CONTROLLER_DRAINED);
                 if (changed)
                         memcpy(kafka.now.partitions->order, foreign, sizeof(foreign));
                 assert_int_equal(request(1, DRIVER_DRAIN_UNDO).kind, REPLY_DONE);

@@ -36,10 +36,10 @@ static void on_result(const struct controller_result *r, void *userdata)
 {
         struct asking *a = userdata;
 
-        a->unknown_broker = r->unknown_broker;
+        a->unknown_broker = r->reply.kind == RESPONSE_UNKNOWN_NODE;
         (void)snprintf(a->last, sizeof(a->last), "%s",
-                       r->unknown_broker ? json_get_text(r->json, "message") : r->message);
-        if (r->unknown_broker || r->rejected)
+                       a->unknown_broker ? json_get_text(r->json, "message") : r->message);
+        if (a->unknown_broker || r->rejected)
                 a->status = CLI_FAILED;
         if (!r->doc)
                 return;

@@ -706,7 +706,7 @@ static enum drain_phase phase_in_queue(struct ruling ruling)
         return is_unsafe ? DRAIN_WAITING_SAFE : DRAIN_WAITING;
 }
 
-static void on_query(const struct drain_answer *a, const char *message, void *userdata)
+static void on_query(const struct controller_result *res, void *userdata)
 {
         static const enum drain_phase phases[N_CONTROLLER_DRAIN_STATES] = {
                 [CONTROLLER_NONE] = DRAIN_IDLE,       [CONTROLLER_DRAINING] = DRAIN_DRAINING,
@@ -717,22 +717,24 @@ static void on_query(const struct drain_answer *a, const char *message, void *us
         };
         struct session *s = userdata;
         struct drain_status *st = &s->last;
+        const struct drain_reply *a = &res->reply;
+        const char *message = "";
 
-        s->error = a ? 0 : -EHOSTUNREACH;
-        if (!a && drain_run_found_no_broker(s->run)) {
-                s->error = 0;
+        s->error = 0;
+        if (a->kind == RESPONSE_UNKNOWN_NODE) {
                 clear_status(st, s->o->broker);
                 st->state = DRAIN_UNKNOWN_BROKER;
-                message = "";
-        } else if (a) {
+        } else if (a->kind != RESPONSE_OK) {
+                s->error = -EHOSTUNREACH;
+                message = res->message;
+        } else {
                 clear_status(st, a->broker); /* whatever the sidecar said of an ended one */
                 st->controller = a->controller;
                 st->epoch = a->epoch;
                 st->slot = a->slot;
                 st->intent =
                         a->slot.held && a->slot.broker == a->broker ? a->slot.intent : STOP_INTENT_UNDECIDED;
-                if (a->affected)
-                        st->affected = *a->affected;
+                st->affected = res->details->affected;
                 st->state = a->queue.position > 0 ? phase_in_queue(a->ruling) : phases[a->state];
                 st->ruling = a->ruling;
                 st->queue = a->queue;
@@ -743,9 +745,8 @@ static void on_query(const struct drain_answer *a, const char *message, void *us
                         message = stop_gap_text(drain_status_outcome(st).gap) ?: "";
                 st->rf1_led = a->rf1_led;
                 st->blocked_total = a->blocked_total;
-                st->n_blocked = a->n_blocked;
-                if (a->n_blocked > 0)
-                        memcpy(st->blocked, a->blocked, a->n_blocked * sizeof(a->blocked[0]));
+                st->n_blocked = res->details->n_blocked;
+                memcpy(st->blocked, res->details->blocked, st->n_blocked * sizeof(st->blocked[0]));
                 memcpy(st->drain_id, a->drain_id, sizeof(st->drain_id));
         }
         text_copy(st->message, sizeof(st->message), message);

@@ -25,7 +25,8 @@ static void on_undone(const struct controller_result *r, void *userdata)
 {
         struct undo *u = userdata;
 
-        u->has_succeeded = (r->drain && !r->drain->zookeeper_down) || r->unknown_broker;
+        u->has_succeeded = (r->reply.kind == RESPONSE_OK && !r->reply.zookeeper_down) ||
+                           r->reply.kind == RESPONSE_UNKNOWN_NODE;
         reason_format(u->why, "cannot undo the drain of an earlier Job: %.500s", r->message);
 }
 

@@ -205,7 +205,7 @@ static void on_registrations(const struct controller_result *r, void *userdata)
 {
         struct detail *d = userdata;
 
-        d->sight->has_reregistered = r->drain && r->drain->first_epoch > 0;
+        d->sight->has_reregistered = r->reply.first_epoch > 0;
         detail_over(d);
 }
 

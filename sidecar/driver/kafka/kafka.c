@@ -72,35 +72,33 @@ static int run_rounds(struct kafka *k, int64_t began_ms)
         return r;
 }
 
-static void copy_reply(struct worker_reply *to, const struct worker_reply *from)
-{
-        json_decref(to->body);
-        *to = *from;
-        json_incref(to->body);
-}
-
 /* Some obstacles show only in a fresh step, such as a write that fails. A stop that waits for one of them
  * would download a view at every poll, so it repeats its last reply for a while. That reply is never a
  * verdict. */
 static int run_with_fresh_view(struct kafka *k, int64_t began_ms)
 {
-        bool waits =
-                k->request->ask && k->request->attempt.queues && k->request->ask->terms.force == FORCE_NONE;
+        struct drain_report *report = k->reply->drain;
+        bool waits = report && k->request->ask && k->request->attempt.queues &&
+                     k->request->ask->terms.force == FORCE_NONE;
         int64_t received = kpool_received_bytes(k->pool);
         int r;
 
         if (waits && began_ms < k->setback.until_ms) {
-                copy_reply(k->reply, &k->setback.reply);
+                k->reply->why = k->setback.why;
+                k->reply->probe = k->setback.probe;
+                *report = k->setback.report;
                 return k->setback.error;
         }
         k->needs_fresh_view = true;
         r = run_rounds(k, began_ms);
         k->needs_fresh_view = false;
-        if (waits && (r < 0 || k->reply->status == DRIVER_WAIT)) {
+        if (waits && (r < 0 || report->reply.kind == RESPONSE_WAIT)) {
                 k->setback.until_ms =
                         began_ms + pace_lifetime_ms(VIEW_RECENT, kpool_received_bytes(k->pool) - received);
                 k->setback.error = r;
-                copy_reply(&k->setback.reply, k->reply);
+                k->setback.why = k->reply->why;
+                k->setback.probe = k->reply->probe;
+                k->setback.report = *report;
         }
         return r;
 }
@@ -128,9 +126,9 @@ static int serve(void *state, const struct driver_request *request, struct worke
         if (request->op == DRIVER_RESTARTED || (request->op == DRIVER_OWN_STATUS && r < 0))
                 shared_own_forget();
         if (r == -EAGAIN)
-                return worker_reject(ret, DRIVER_BUSY, "busy", "%s", ret->why.text);
+                return worker_refuse(ret, RESPONSE_BUSY, "%s", ret->why.text);
         if (r == -EACCES || r == -EPERM)
-                return worker_reject(ret, DRIVER_DENIED, "denied", "%s", ret->why.text);
+                return worker_refuse(ret, RESPONSE_DENIED, "%s", ret->why.text);
         return r == -ENOMEM ? kafka_fail(k, r, "out of memory") : r;
 }
 
@@ -141,7 +139,6 @@ static void destroy(void *state)
         (void)kafka_backlogs_free(((struct kafka *)state)->backlogs);
         (void)kafka_readings_free(((struct kafka *)state)->readings);
         free(((struct kafka *)state)->bootstrap);
-        json_decref(((struct kafka *)state)->setback.reply.body);
         json_decref(((struct kafka *)state)->exposed);
         free(state);
 }

@@ -79,7 +79,9 @@ struct kafka {
         struct kafka_setback { /* kafka.c: a waiting stop has not advanced, although its old view let it */
                 int64_t until_ms;
                 int error;
-                struct worker_reply reply;
+                struct reason why;
+                struct node_probe probe;
+                struct drain_report report;
         } setback;
 
         const struct driver_request *request;
@@ -291,7 +293,7 @@ int kafka_begin_round(struct kafka *k, int64_t began_ms) must_check;
 /* Runs the step until it has a reply. -EAGAIN: start a new one. -ESTALE: the same, with a fresh view. */
 int kafka_run_step(struct kafka *k) must_check;
 
-/* --- reply.c, report.c, examine.c: documents --- */
+/* --- reply.c, report.c, examine.c: replies and documents --- */
 
 /* The step's reply, other than REPLY_REPORT. */
 int kafka_reply(struct kafka *k);
@@ -299,11 +301,9 @@ int kafka_reply(struct kafka *k);
 void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret);
 /* For a node with a `login_failure`. */
 void kafka_describe_login(const struct kafka_node *n, struct reason *ret);
-const char *kafka_state_name(enum step_state state);
 /* The holder that concerns @broker most, or JSON null. */
 json_t *kafka_holder_json(struct kafka *k, int32_t broker);
-/* The topics at risk by the last step_judge(). */
-json_t *kafka_affected_json(struct kafka *k);
+#define UNKNOWN_NODE_TEXT "no broker or controller with ID %" PRId32 " is online"
 int kafka_reject_unknown(struct kafka *k);
 int kafka_report_own(struct kafka *k);
 int kafka_report_cluster(struct kafka *k);

@@ -51,7 +51,7 @@ static bool is_verdict(const struct step_reply *r)
 {
         /* A cluster shutdown does not depend on any partition. */
         if (r->kind == REPLY_STATE)
-                return r->state != STATE_CLUSTER_STOP;
+                return r->state != CONTROLLER_CLUSTER_STOP;
         return r->kind == REPLY_REJECT || r->kind == REPLY_UNKNOWN_NODE;
 }
 

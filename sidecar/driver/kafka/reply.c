@@ -1,10 +1,11 @@
-/* The replies of step_core.h as documents and messages. */
+/* The replies of step_core.h as messages, drain reports and documents. */
+#include <assert.h>
 #include <inttypes.h>
 
 #include "base/text.h"
-#include "controller/model/stop_check_json.h"
 #include "driver/kafka/exposure_core.h"
 #include "driver/kafka/kafka.h"
+#include "driver/kafka/reply_core.h"
 
 /* --- messages --- */
 
@@ -12,20 +13,6 @@
 #define NO_KRAFT_CONTROLLER                                                                                  \
         "the brokers find no active controller: start the controllers, or if one is active, see why the "    \
         "brokers cannot reach it"
-
-const char *kafka_state_name(enum step_state state)
-{
-        static const char *const names[] = {
-                [STATE_NONE] = "none",
-                [STATE_DRAINING] = "draining",
-                [STATE_INCOMPLETE] = "incomplete",
-                [STATE_CLEARED] = "cleared",
-                [STATE_DRAINED] = "drained",
-                [STATE_CLUSTER_STOP] = "cluster_stop",
-        };
-
-        return names[state];
-}
 
 void kafka_describe_login(const struct kafka_node *n, struct reason *ret)
 {
@@ -274,103 +261,26 @@ static void describe_gap(struct kafka *k, enum stop_gap gap, struct reason *ret)
                 reason_format(ret, "%s", stop_gap_text(gap) ?: "");
 }
 
-/* --- documents --- */
+/* --- drains --- */
 
-static void list_partition(json_t *list, const struct kafka_partition *p, const char *reason)
-{
-        if (json_array_size(list) < KAFKA_LISTED)
-                (void)json_array_append_new(list,
-                                            json_pack("{s:s, s:i, s:s}", "topic", p->topic->name, "partition",
-                                                      p->m->partition_index, "reason", reason));
-}
-
-static json_t *blocked_json(const struct step *s)
-{
-        const struct kafka_view *v = s->view;
-        int32_t order[ZNODE_MAX_REPLICAS];
-        json_t *list = json_array();
-
-        for (int32_t i = 0; i < v->n_partitions; i++) {
-                enum demotion step = view_plan_demotion(v, &v->partitions[i], s->broker, order);
-
-                if (step == DEMOTION_NO_REPLICA)
-                        list_partition(list, &v->partitions[i], "no_other_in_sync_replica");
-                else if (step == DEMOTION_OBSERVED)
-                        list_partition(list, &v->partitions[i], "has_observers");
-                else if (step == DEMOTION_REASSIGNING)
-                        list_partition(list, &v->partitions[i], "reassignment_in_progress");
-        }
-        return list;
-}
-
-static json_t *single_replica_json(const struct step *s)
-{
-        const struct kafka_view *v = s->view;
-        json_t *list = json_array();
-
-        for (int32_t i = 0; i < v->n_partitions; i++)
-                if (v->partitions[i].m->leader_id == s->broker && v->partitions[i].m->n_replicas == 1)
-                        list_partition(list, &v->partitions[i], "single_replica");
-        return list;
-}
-
-/* The epoch also rises when a holder is only fenced for a while. That must not end its drain as stale, so an
- * active client gets back the epoch that it sent. */
-static int64_t epoch_for(const struct step *s)
-{
-        const struct stop_request *ask = s->request->ask;
-
-        return ask && !s->request->attempt.renew_only && ask->epoch >= 0
-                       ? ask->epoch
-                       : slot_node_of(s->slot, s->broker).epoch;
-}
-
-static json_t *text_json(const char *text)
-{
-        char valid[sizeof(struct reason)];
-
-        text_copy(valid, sizeof(valid), text);
-        return json_string(valid);
-}
-
-/* The leader count is unknown if the cluster was not queried. */
-static json_t *cluster_stop_json(const struct step *s)
-{
-        return json_pack("{s:i, s:s, s:o}", "broker", s->broker, "state",
-                         kafka_state_name(STATE_CLUSTER_STOP), "leaders_remaining",
-                         s->view->topics ? json_integer(s->remaining) : json_null());
-}
-
-static json_t *state_json(struct kafka *k)
+static void explain_state(struct kafka *k, struct reason *ret)
 {
         const struct step *s = &k->round->step;
-        const struct slot_drain *h = step_active_drain(s, s->broker);
-        bool moving = h && h->demote && s->reply.state != STATE_CLEARED;
-        struct reason gap;
 
-        if (s->reply.state == STATE_DRAINING && k->round->deferral.text[0])
-                reason_format(&gap, "%.400s: slow the producers down, or %s", k->round->deferral.text,
+        if (s->reply.state == CONTROLLER_DRAINING && k->round->deferral.text[0])
+                reason_format(ret, "%.400s: slow the producers down, or %s", k->round->deferral.text,
                               force_advice(s));
         else if (s->reply.ruling.decision == RULING_GO && !stop_cause_is_exit(s->reply.ruling.cause))
-                describe_gap(k, s->reply.ruling.gap, &gap);
+                describe_gap(k, s->reply.ruling.gap, ret);
         else
-                kafka_describe(k, s->reply.ruling.cause, &gap);
-        return json_pack("{s:i, s:I, s:s, s:s, s:i, s:i, s:i, s:i, s:o, s:o, s:o, s:i, s:o*, s:o*}", "broker",
-                         s->broker, "epoch", (json_int_t)epoch_for(s), "drain_id", h ? h->id : "", "state",
-                         kafka_state_name(s->reply.state), "leaders_remaining", s->remaining, "moved",
-                         h && h->demote ? MAX(h->leaders - s->remaining, 0) : 0, "rf1_led",
-                         view_tally(s->view, s->broker).single, "blocked_total", moving ? s->remaining : 0,
-                         "blocked", moving ? blocked_json(s) : json_array(), "rf1", single_replica_json(s),
-                         "slot", kafka_holder_json(k, s->broker), "controller", s->view->controller,
-                         "affected_topics", s->judged ? kafka_affected_json(k) : NULL, "cause",
-                         gap.text[0] ? text_json(gap.text) : NULL);
+                kafka_describe(k, s->reply.ruling.cause, ret);
 }
 
-static json_t *wait_json(struct kafka *k)
+static void explain_wait(struct kafka *k, struct drain_report *report)
 {
         const struct step *s = &k->round->step;
         bool for_slot = stop_cause_is_slot(s->reply.ruling.cause);
-        struct reason cause, more = {""}, both;
+        struct reason cause, more = {""};
 
         kafka_describe(k, s->reply.ruling.cause, &cause);
         if (!for_slot && s->access == SLOT_UNUSABLE)
@@ -380,80 +290,66 @@ static json_t *wait_json(struct kafka *k)
                                      "the cluster, so that the stop allows for it");
         else if (s->reply.ruling.cause != CAUSE_LAST_REPLICA)
                 more = s->closed_exit;
-        reason_format(&both, "%.380s%s%.380s", cause.text, cause.text[0] && more.text[0] ? "; " : "",
-                      more.text);
-        return json_pack("{s:s, s:s, s:o, s:i, s:o, s:o*, s:o*}", "error", for_slot ? "slot_held" : "unsafe",
-                         "message",
-                         for_slot ? stop_cause_text(s->reply.ruling.cause)
-                                  : "stopping the broker is not safe yet",
-                         "cause", text_json(more.text[0] ? both.text : cause.text), "leaders_remaining",
-                         s->remaining, "holder", kafka_holder_json(k, s->broker), "risks",
-                         s->judged ? stop_check_summary_json(&s->check->sum) : NULL, "affected_topics",
-                         s->judged ? kafka_affected_json(k) : NULL);
+        if (more.text[0])
+                reason_format(&report->cause, "%.380s%s%.380s", cause.text, cause.text[0] ? "; " : "",
+                              more.text);
+        else
+                report->cause = cause;
+        reason_format(&report->message, "%s",
+                      for_slot ? stop_cause_text(s->reply.ruling.cause)
+                               : "stopping the broker is not safe yet");
 }
 
-/* A count that is missing is unknown. */
-static void add_records(const struct step *s, json_t *body)
-{
-        const struct shortfall lack = step_shortfall(s);
-
-        if (lack.records == LAG_UNKNOWN)
-                return;
-        (void)json_object_set_new(body, "unreplicated_records", json_integer(lack.records));
-        if (s->reply.ruling.decision == RULING_GO && !lack.may_be_more)
-                (void)json_object_set_new(body, "records_at_risk", json_integer(lack.records));
-}
-
-/* What the client needs to judge the leaders that the broker has lost. */
-static void add_losses(struct kafka *k, json_t *body)
+static void explain_drain(struct kafka *k, struct drain_report *report)
 {
         const struct step *s = &k->round->step;
-        int64_t records = step_shortfall(s).records;
 
-        if (step_shows_fencing(s))
-                (void)json_object_set_new(body, "fenced", json_true());
-        if (step_stops_unregistered(s))
-                (void)json_object_set_new(body, "runs_unregistered", json_true());
-        if (s->deleted_leaders > 0)
-                (void)json_object_set_new(body, "deleted_leaders", json_integer(s->deleted_leaders));
-        /* The client counts from the same response. A gate keeps no proof. */
-        if (records != LAG_UNKNOWN && !s->client->is_gate) {
+        if (report->reply.kind == RESPONSE_WAIT)
+                explain_wait(k, report);
+        else if (report->reply.kind == RESPONSE_DENIED)
+                kafka_describe(k, s->reply.ruling.cause, &report->message);
+        else if (report->reply.kind == RESPONSE_UNKNOWN_NODE)
+                reason_format(&report->message, UNKNOWN_NODE_TEXT, s->broker);
+        else if (report->reply.kind == RESPONSE_UNDONE)
+                reason_format(&report->message, "the drain was undone");
+        else if (report->reply.kind == RESPONSE_STALE)
+                reason_format(&report->message, "the broker has restarted since");
+        else if (s->reply.kind == REPLY_STATE && s->reply.state != CONTROLLER_CLUSTER_STOP)
+                explain_state(k, &report->cause);
+        else if (k->request->op == DRIVER_DRAIN_UNDO && step_defers_restore(s))
+                reason_format(&report->cause, "%.400s; without a sidecar, repeat the undo then",
+                              k->round->deferral.text);
+}
+
+static int report_drain(struct kafka *k)
+{
+        const struct step *s = &k->round->step;
+        struct drain_report *report = k->reply->drain;
+        const struct record_count *lacking;
+
+        assert(report);
+        drain_report_init(report, RESPONSE_NONE);
+        report->reply = step_drain_reply(s);
+        assert(report->reply.kind != RESPONSE_NONE);
+        step_drain_details(s, &report->reply, &report->details);
+        explain_drain(k, report);
+        /* The client counts from the same reply. A gate keeps no proof. */
+        lacking = &report->reply.unreplicated;
+        if (lacking->known && !s->client->is_gate) {
                 json_decref(k->exposed);
-                k->exposed = records > 0 ? exposure_list(s->view, s->broker) : NULL;
+                k->exposed = lacking->n > 0 ? exposure_list(s->view, s->broker) : NULL;
         }
+        return 0;
 }
 
-static int reject_unknown(struct kafka *k)
+/* --- other replies --- */
+
+static json_t *text_json(const char *text)
 {
-        int r = kafka_reject_unknown(k);
+        char valid[sizeof(struct reason)];
 
-        add_losses(k, k->reply->body);
-        return r;
-}
-
-static int respond(struct kafka *k, int status, json_t *body)
-{
-        const struct step *s = &k->round->step;
-        const struct queue_report queue = step_queue(s);
-
-        (void)json_object_set_new(body, "queue", queue_to_json(&queue));
-        add_records(s, body);
-        add_losses(k, body);
-        return worker_respond(k->reply, status, ruling_add_json(body, s->reply.ruling));
-}
-
-/* The message of a rejection is short, so `cause` repeats it in full. */
-static int reject(struct kafka *k, enum stop_cause cause)
-{
-        struct reason why;
-
-        /* Only unsafe.policy: refuse rejects for this cause, and it reports every unsafe stop alike. */
-        if (cause == CAUSE_TOO_FEW_REPLICAS)
-                return respond(k, DRIVER_WAIT, wait_json(k));
-        kafka_describe(k, cause, &why);
-        return respond(k, DRIVER_DENIED,
-                       json_pack("{s:s, s:o, s:o}", "error", "denied", "message", text_json(why.text),
-                                 "cause", text_json(why.text)));
+        text_copy(valid, sizeof(valid), text);
+        return json_string(valid);
 }
 
 static int fail(struct kafka *k, enum step_action action)
@@ -511,17 +407,9 @@ static json_t *demotion_json(const struct kafka_round *round)
 static json_t *done_json(struct kafka *k)
 {
         const struct step *s = &k->round->step;
-        json_t *body = json_pack("{s:i, s:s, s:b, s:o*}", "broker", s->broker, "state", "none", "pending",
-                                 s->reply.pending, "holder",
-                                 k->request->op == DRIVER_UPKEEP ? kafka_holder_json(k, s->broker) : NULL);
-        struct reason cause;
 
-        if (k->request->op == DRIVER_DRAIN_UNDO && step_defers_restore(s)) {
-                reason_format(&cause, "%.400s; without a sidecar, repeat the undo then",
-                              k->round->deferral.text);
-                (void)json_object_set_new(body, "cause", text_json(cause.text));
-        }
-        return body;
+        return json_pack("{s:i, s:b, s:o*}", "broker", s->broker, "pending", s->reply.pending, "holder",
+                         k->request->op == DRIVER_UPKEEP ? kafka_holder_json(k, s->broker) : NULL);
 }
 
 int kafka_reply(struct kafka *k)
@@ -529,13 +417,6 @@ int kafka_reply(struct kafka *k)
         const struct step *s = &k->round->step;
 
         switch (s->reply.kind) {
-        case REPLY_STATE:
-                return respond(k, DRIVER_OK,
-                               s->reply.state == STATE_CLUSTER_STOP ? cluster_stop_json(s) : state_json(k));
-        case REPLY_WAIT:
-                return respond(k, DRIVER_WAIT, wait_json(k));
-        case REPLY_REJECT:
-                return reject(k, s->reply.ruling.cause);
         case REPLY_ERROR:
                 return fail(k, s->reply.failed);
         case REPLY_NO_SLOT:
@@ -544,7 +425,7 @@ int kafka_reply(struct kafka *k)
         case REPLY_NO_CONTROLLER:
                 return kafka_fail(k, -EHOSTDOWN, "%s", stop_cause_text(CAUSE_NO_CONTROLLER));
         case REPLY_UNKNOWN_NODE:
-                return reject_unknown(k);
+                return k->reply->drain ? report_drain(k) : kafka_reject_unknown(k);
         case REPLY_NEEDS_ID:
                 return kafka_fail(k, -EDESTADDRREQ,
                                   "cannot determine the broker ID until it responds: set broker.id");
@@ -556,11 +437,9 @@ int kafka_reply(struct kafka *k)
                 return kafka_fail(k, -EPERM,
                                   "some leaders stay, because the saved replica orders of the demoted "
                                   "brokers have reached 512 KiB; undo a demotion");
-        case REPLY_UNDONE:
-                return worker_reject(k->reply, DRIVER_ENDED, "drain_ended", "the drain was undone");
-        case REPLY_STALE:
-                return worker_reject(k->reply, DRIVER_ENDED, "stale", "the broker has restarted since");
+        case REPLY_DONE:
+                return k->reply->drain ? report_drain(k) : worker_respond(k->reply, DRIVER_OK, done_json(k));
         default:
-                return worker_respond(k->reply, DRIVER_OK, done_json(k));
+                return report_drain(k);
         }
 }

@@ -8,8 +8,8 @@
 #include "base/text.h"
 #include "controller/model/stop_check_json.h"
 #include "driver/kafka/kafka.h"
+#include "driver/kafka/reply_core.h"
 
-#define NAMES_BYTES         65536
 #define ESTIMATE_BASE_MS    2000
 #define ESTIMATE_PER_SECOND 500
 
@@ -17,64 +17,27 @@
 
 static json_t *holder_json(const struct step *s, const struct slot_drain *h)
 {
-        const char *state = h->left_ms != 0 ? "returning" : "draining";
         const struct return_progress back = step_return_of(s, h);
 
         return return_add_json(json_pack("{s:i, s:I, s:s, s:s, s:I, s:I, s:s, s:s, s:s, s:s}", "broker",
                                          h->broker, "epoch", (json_int_t)h->epoch, "drain_id", h->id, "state",
-                                         step_holder_is_down(s, h) ? "down" : state, "since_ms",
-                                         (json_int_t)h->started_ms, "expires_ms",
-                                         (json_int_t)h->renewed_ms + h->lease_ms, "reason", h->reason,
-                                         "requested_by", h->requested_by, "intent",
+                                         step_holder_stage(s, h), "since_ms", (json_int_t)h->started_ms,
+                                         "expires_ms", (json_int_t)h->renewed_ms + h->lease_ms, "reason",
+                                         h->reason, "requested_by", h->requested_by, "intent",
                                          stop_intent_name(h->intent), "host", h->address),
                                &back);
 }
 
-/* The drain of @broker if it holds the slot, otherwise another holder, or NULL. A roll takes the slot from
- * all holders if this one is down, so one that has not left comes first. */
-static const struct slot_drain *find_holder(const struct step *s, int32_t broker)
-{
-        const struct slot_drain *found = NULL;
-
-        slot_for_each_holder (h, s->slot)
-                if (step_holds(s, h) && (!found || h->broker == broker ||
-                                         (found->broker != broker && found->left_ms != 0 && h->left_ms == 0)))
-                        found = h;
-        return found;
-}
-
 json_t *kafka_holder_json(struct kafka *k, int32_t broker)
 {
-        const struct slot_drain *h = find_holder(&k->round->step, broker);
+        const struct slot_drain *h = step_shown_holder(&k->round->step, broker);
 
         return h ? holder_json(&k->round->step, h) : json_null();
 }
 
 static const char *drain_state(struct kafka *k, int32_t broker)
 {
-        return kafka_state_name(step_state_of(&k->round->step, broker));
-}
-
-json_t *kafka_affected_json(struct kafka *k)
-{
-        const struct kafka_view *v = &k->round->view;
-        json_t *unavailable = json_array(), *unwritable = json_array();
-        int32_t omitted = 0;
-        size_t bytes = 0;
-
-        for (int32_t i = 0; i < v->n_topics; i++) {
-                const struct kafka_topic *t = &v->topics[i];
-
-                if (t->worst < STOP_BELOW_MIN_ISR)
-                        continue;
-                bytes += strlen(t->name) + 2;
-                if (bytes > NAMES_BYTES ||
-                    json_array_append_new(t->worst == STOP_BELOW_MIN_ISR ? unwritable : unavailable,
-                                          json_string(t->name)) < 0)
-                        omitted++;
-        }
-        return json_pack("{s:o, s:o, s:i}", "unavailable", unavailable, "unwritable", unwritable, "omitted",
-                         omitted);
+        return controller_state_name(step_state_of(&k->round->step, broker));
 }
 
 /* The risks of a stop that concern no partition. */
@@ -171,8 +134,7 @@ static json_t *epoch_json(struct kafka *k, int32_t broker)
 
 int kafka_reject_unknown(struct kafka *k)
 {
-        return worker_reject(k->reply, DRIVER_UNKNOWN_BROKER, "unknown_broker",
-                             "no broker or controller with ID %" PRId32 " is online", k->request->broker);
+        return worker_refuse(k->reply, RESPONSE_UNKNOWN_NODE, UNKNOWN_NODE_TEXT, k->request->broker);
 }
 
 /* --- a broker's own view --- */
@@ -423,7 +385,7 @@ int kafka_report_broker(struct kafka *k)
         if (r < 0)
                 return r;
         t = view_tally(v, n->id);
-        h = find_holder(&k->round->step, n->id);
+        h = step_shown_holder(&k->round->step, n->id);
         format_host_port(n->host, n->port, address);
         return respond(
                 k, json_pack("{s:i, s:b, s:o, s:s, s:o, s:b, s:i, s:i, s:i, s:i, s:i, s:i, s:b, s:i, s:o, "

@@ -258,20 +258,20 @@ struct slot_drain *step_rival(const struct step *s, int32_t broker)
         return NULL;
 }
 
-enum step_state step_state_of(const struct step *s, int32_t broker)
+enum controller_drain_state step_state_of(const struct step *s, int32_t broker)
 {
         const struct slot_drain *h = step_active_drain(s, broker);
 
         if (step_cluster_stops(s))
-                return STATE_CLUSTER_STOP;
+                return CONTROLLER_CLUSTER_STOP;
         if (!h || !step_holds(s, h))
-                return STATE_NONE;
+                return CONTROLLER_NONE;
         if (h->ready_ms == 0)
-                return STATE_DRAINING;
+                return CONTROLLER_DRAINING;
         if (!h->demote)
-                return STATE_CLEARED;
-        return view_tally(s->view, broker).leaders == 0 && s->own.leaders == 0 ? STATE_DRAINED
-                                                                               : STATE_DRAINING;
+                return CONTROLLER_CLEARED;
+        return view_tally(s->view, broker).leaders == 0 && s->own.leaders == 0 ? CONTROLLER_DRAINED
+                                                                               : CONTROLLER_DRAINING;
 }
 
 /* --force takes the slot, but cannot recall the verdict of a service that is already stopping. */

@@ -115,18 +115,9 @@ enum step_reply_kind {
         REPLY_REPORT, /* a query has what it needs */
 };
 
-enum step_state {
-        STATE_NONE,
-        STATE_DRAINING,
-        STATE_INCOMPLETE,
-        STATE_CLEARED, /* the node holds the slot and its stop is safe; SIGTERM will move its leaders */
-        STATE_DRAINED, /* the same, and both the node and a peer report that it leads nothing */
-        STATE_CLUSTER_STOP,
-};
-
 struct step_reply {
         enum step_reply_kind kind;
-        enum step_state state;
+        enum controller_drain_state state;
         struct ruling ruling;
         enum step_action failed;
         bool pending;
@@ -276,7 +267,7 @@ bool step_competes(const struct step *s, const struct slot_drain *h, int32_t bro
 /* Whether @broker may join @h, provided that their stops are safe together. */
 bool step_may_join(const struct step *s, const struct slot_drain *h, int32_t broker);
 enum leader_rank step_rank(const struct step *s, int32_t broker);
-enum step_state step_state_of(const struct step *s, int32_t broker);
+enum controller_drain_state step_state_of(const struct step *s, int32_t broker);
 /* Fills `check` for the request's node, counting the other holders and the leaving nodes as gone. */
 void step_judge(struct step *s);
 /* What the step has found that bears on the stop of the request's node. A stop and a check both rule on it.

@@ -62,12 +62,13 @@ static bool is_hurried(const struct step *s)
                s->view->controller_available && s->access == SLOT_READ;
 }
 
-static struct step_reply state_reply(enum step_state state)
+static struct step_reply state_reply(enum controller_drain_state state)
 {
         /* A shutdown has given up availability, so it permits every stop. */
         return (struct step_reply){.kind = REPLY_STATE,
                                    .state = state,
-                                   .ruling.decision = state == STATE_CLUSTER_STOP ? RULING_GO : RULING_NONE};
+                                   .ruling.decision =
+                                           state == CONTROLLER_CLUSTER_STOP ? RULING_GO : RULING_NONE};
 }
 
 static int wait_for(struct step *s, enum stop_cause cause, enum stop_gap gap)
@@ -201,8 +202,8 @@ static int clear_without_slot(struct step *s, struct ruling ruling)
 {
         assert(ruling.decision == RULING_GO && (is_forced(s) || stop_cause_is_exit(ruling.cause)));
         ruling = ruling_amend(ruling, (struct late_facts){.lacks_slot = true});
-        return step_reply(s,
-                          (struct step_reply){.kind = REPLY_STATE, .state = STATE_CLEARED, .ruling = ruling});
+        return step_reply(
+                s, (struct step_reply){.kind = REPLY_STATE, .state = CONTROLLER_CLEARED, .ruling = ruling});
 }
 
 /* Only an operator's --force or an exit gives a verdict without the slot. */
@@ -244,7 +245,7 @@ static int reply_shutdown(struct step *s, struct late_facts facts)
         return step_reply(
                 s, (struct step_reply){
                            .kind = REPLY_STATE,
-                           .state = STATE_CLUSTER_STOP,
+                           .state = CONTROLLER_CLUSTER_STOP,
                            .ruling = ruling_amend(
                                    (struct ruling){RULING_GO, CAUSE_CLUSTER_SHUTDOWN, GAP_NONE}, facts)});
 }
@@ -375,7 +376,7 @@ static int prepare(struct step *s)
         if (r != GO_ON)
                 return r;
         if (step_is_shutdown(s))
-                return step_reply(s, state_reply(STATE_CLUSTER_STOP));
+                return step_reply(s, state_reply(CONTROLLER_CLUSTER_STOP));
         if (s->access == SLOT_READ && s->view->controller_available && !s->did[STEP_VERIFY])
                 return STEP_VERIFY;
         r = step_repair_slot(s);
@@ -470,7 +471,7 @@ static enum stop_gap gap_for_history(const struct step *s, struct ruling ruling)
         return stop_outcome_of(&e).gap;
 }
 
-static int give_verdict(struct step *s, enum step_state verdict)
+static int give_verdict(struct step *s, enum controller_drain_state verdict)
 {
         struct slot_drain *h = own_drain(s);
         struct ruling ruling = {0};
@@ -478,7 +479,7 @@ static int give_verdict(struct step *s, enum step_state verdict)
 
         assert(h && s->access == SLOT_READ);
         if (r == GO_ON)
-                r = obey_followers(s, verdict == STATE_DRAINED, &ruling);
+                r = obey_followers(s, verdict == CONTROLLER_DRAINED, &ruling);
         if (r != GO_ON)
                 return r;
         /* A spare that is only known to be in the ISR may be stuck. */
@@ -505,7 +506,7 @@ static int fall_back(struct step *s, enum step_action failed)
         if (s->request->attempt.renew_only)
                 return step_reply(s, error);
         if (ask_of(s)->before_stop)
-                return h ? give_verdict(s, STATE_CLEARED) : go_without_slot(s);
+                return h ? give_verdict(s, CONTROLLER_CLEARED) : go_without_slot(s);
         if (!h || h->ready_ms != 0)
                 return step_reply(s, error);
         slot_release(s->slot, h, SLOT_REJECTED);
@@ -557,18 +558,18 @@ static int begin_batch(struct step *s, struct slot_drain *h)
         /* Those orders stay until their broker is back, so SIGTERM moves the leaders of a concurrent stop. */
         if (slot->has_orders && slot->orders_broker != s->broker && slot_held_by(slot, slot->orders_broker) &&
             ask_of(s)->before_stop && !s->request->attempt.renew_only)
-                return give_verdict(s, STATE_CLEARED);
+                return give_verdict(s, CONTROLLER_CLEARED);
         /* They also stay while it is behind, for which only an operator's drain waits. */
         if (step_defers_restore(s) && (ask_of(s)->before_stop || is_forced(s)) &&
             !s->request->attempt.renew_only)
-                return give_verdict(s, STATE_CLEARED);
+                return give_verdict(s, CONTROLLER_CLEARED);
         /* Changing the same partitions would make another broker's saved orders unrecognizable. */
         if (slot->has_orders && slot->orders_broker != s->broker)
                 return s->restore_failed ? fall_back(s, STEP_RESTORE)
-                                         : step_reply(s, state_reply(STATE_DRAINING));
+                                         : step_reply(s, state_reply(CONTROLLER_DRAINING));
         /* The view is older than that restoration, so the batch would save the other broker's changes. */
         if (s->did[STEP_RESTORE])
-                return step_reply(s, state_reply(STATE_DRAINING));
+                return step_reply(s, state_reply(CONTROLLER_DRAINING));
         r = recall_originals(s);
         if (r != GO_ON)
                 return r;
@@ -616,7 +617,7 @@ static int finish_batch(struct step *s)
                 return fall_back(s, STEP_APPLY_DRAIN);
         note_deferral(s);
         r = step_require(s, STEP_APPLY_DRAIN);
-        return r == GO_ON ? step_reply(s, state_reply(STATE_DRAINING)) : r;
+        return r == GO_ON ? step_reply(s, state_reply(CONTROLLER_DRAINING)) : r;
 }
 
 static int demote(struct step *s, struct slot_drain *h)
@@ -631,15 +632,15 @@ static int demote(struct step *s, struct slot_drain *h)
                 return r;
         s->remaining = MAX(s->remaining, s->led);
         if (s->remaining == 0 && (node_responds(n) ? s->successors_serve : !n->registered))
-                return give_verdict(s, STATE_DRAINED);
+                return give_verdict(s, CONTROLLER_DRAINED);
         /* A hung broker never confirms that it leads nothing, but its stop needs no more than clearance. */
         if (s->remaining == 0 && !node_responds(n) && ask_of(s)->before_stop)
-                return give_verdict(s, STATE_CLEARED);
+                return give_verdict(s, CONTROLLER_CLEARED);
         /* A leader cannot leave a host that has all its replicas. The verdict still waits for the others. */
         if (s->remaining > 0 && s->view->group_is_host && s->check->sum.doomed > 0)
-                return give_verdict(s, STATE_CLEARED);
+                return give_verdict(s, CONTROLLER_CLEARED);
         renew(s, h);
-        return step_commit(s, state_reply(s->remaining > 0 ? STATE_INCOMPLETE : STATE_DRAINING));
+        return step_commit(s, state_reply(s->remaining > 0 ? CONTROLLER_INCOMPLETE : CONTROLLER_DRAINING));
 }
 
 /* --- the two kinds of request --- */
@@ -679,7 +680,7 @@ static int advance(struct step *s)
                 return r;
         /* The leaders that matter have no successor, so a demotion would never finish. */
         if (stop_cause_is_exit(ruling.cause))
-                return h ? give_verdict(s, STATE_CLEARED) : claim(s, false);
+                return h ? give_verdict(s, CONTROLLER_CLEARED) : claim(s, false);
         r = h && h->demote ? GO_ON : may_demote(s, &may);
         if (r != GO_ON)
                 return r;
@@ -687,10 +688,10 @@ static int advance(struct step *s)
                 return claim(s, may);
         h->demote = may;
         if (leaves_elections_to_kafka(s, h))
-                return give_verdict(s, STATE_CLEARED);
+                return give_verdict(s, CONTROLLER_CLEARED);
         /* A stop that follows a completed drain reports that drain's verdict. */
         return may && (wants_demotion(s) || s->remaining == 0) ? demote(s, h)
-                                                               : give_verdict(s, STATE_CLEARED);
+                                                               : give_verdict(s, CONTROLLER_CLEARED);
 }
 
 static int drive(struct step *s)

@@ -58,21 +58,20 @@ static inline void controller_says(struct fixture *f, enum controller_drain_stat
                                    int32_t moved)
 {
         feed(f, (struct drain_event){
-                        .type = DRAIN_EV_CONTROLLER_ANSWER,
+                        .type = DRAIN_EV_REPLY,
+                        .reply.kind = RESPONSE_OK,
                         .endpoint = -1,
-                        .controller = {.state = state,
-                                       .ours = true,
-                                       .epoch = EPOCH,
-                                       .generation = 3,
-                                       .remaining = remaining,
-                                       .moved = moved},
+                        .reply.state = state,
+                        .reply.epoch = EPOCH,
+                        .reply.generation = 3,
+                        .reply.remaining = remaining,
+                        .reply.moved = moved,
                 });
 }
 
-static inline void controller_refuses(struct fixture *f, enum drain_refusal refusal)
+static inline void controller_refuses(struct fixture *f, enum response_kind refusal)
 {
-        feed(f,
-             (struct drain_event){.type = DRAIN_EV_CONTROLLER_REFUSAL, .refusal = refusal, .endpoint = -1});
+        feed(f, (struct drain_event){.type = DRAIN_EV_REPLY, .reply.kind = refusal, .endpoint = -1});
 }
 
 /* The time the core asked for comes. */
@@ -87,7 +86,7 @@ static inline void wait_for_tick(struct fixture *f)
 static inline void nobody_answers(struct fixture *f)
 {
         if (f->d.call != DRAIN_CALL_NONE)
-                feed_type(f, DRAIN_EV_CONTROLLER_FAILED);
+                feed_type(f, DRAIN_EV_REPLY);
         else if (f->d.broker_asked)
                 feed_type(f, DRAIN_EV_BROKER_FAILED);
         else

@@ -256,27 +256,31 @@ static void a_holder_blocks_other_online_nodes_and_its_own_successor(void **stat
 
 static void only_a_verdict_or_an_offline_node_allows_the_stop(void **state)
 {
-        const struct blocked_partition blocked = {"orders", 3, ""};
-        struct drain_answer drain = {.state = CONTROLLER_DRAINING, .remaining = 4};
-        struct controller_result r = {.http_status = 200, .drain = &drain, .message = ""};
+        static struct drain_details details;
+        struct controller_result r = {
+                .reply = {.kind = RESPONSE_OK, .state = CONTROLLER_DRAINING, .remaining = 4},
+                .details = &details,
+                .message = ""};
 
         (void)state;
         assert_int_equal(read_cluster("k-broker-0", READY RUNNING), ADMISSION_DRAIN);
         assert_answer(admission_on_drain(&a, &r), ADMISSION_WAITS, "4 leader partitions remain");
-        drain.state = CONTROLLER_CLEARED;
-        r.ruling = (struct ruling){RULING_WAIT, CAUSE_REPLICAS, GAP_UNSAFE};
+        r.reply.state = CONTROLLER_CLEARED;
+        r.reply.ruling = (struct ruling){RULING_WAIT, CAUSE_REPLICAS, GAP_UNSAFE};
         assert_answer(admission_on_drain(&a, &r), ADMISSION_WAITS, "not safe");
-        r.ruling = (struct ruling){RULING_GO, CAUSE_TOO_FEW_VOTERS, GAP_TOO_FEW_VOTERS};
+        r.reply.ruling = (struct ruling){RULING_GO, CAUSE_TOO_FEW_VOTERS, GAP_TOO_FEW_VOTERS};
         assert_answer(admission_on_drain(&a, &r), ADMISSION_CLEARED, "no voter to spare");
-        r.ruling = (struct ruling){.decision = RULING_GO};
+        r.reply.ruling = (struct ruling){.decision = RULING_GO};
         assert_answer(admission_on_drain(&a, &r), ADMISSION_CLEARED, "node 100 may stop");
-        r = (struct controller_result){
-                .http_status = 429, .unsafe = true, .blocked = &blocked, .n_blocked = 1, .blocked_total = 5};
+        r.reply = (struct drain_reply){.kind = RESPONSE_WAIT,
+                                       .ruling = {RULING_WAIT, CAUSE_REPLICAS, GAP_UNSAFE},
+                                       .blocked_total = 5};
+        drain_details_add(&details, "orders", 3, "");
         assert_answer(admission_on_drain(&a, &r), ADMISSION_WAITS,
                       "5 partitions would be offline or below min.insync.replicas, such as orders-3");
-        r = (struct controller_result){.http_status = 403, .message = "grant the ACL"};
+        r = (struct controller_result){.reply.kind = RESPONSE_DENIED, .message = "grant the ACL"};
         assert_answer(admission_on_drain(&a, &r), ADMISSION_WAITS, "grant the ACL");
-        r.http_status = 404;
+        r.reply.kind = RESPONSE_UNKNOWN_NODE;
         assert_answer(admission_on_drain(&a, &r), ADMISSION_EXEMPT, "offline already");
 }
 
@@ -415,7 +419,7 @@ static void an_unused_grant_passes_to_another_pod_first(void **state)
         }
         assert_int_equal(a.revoked, 100);
         assert_int_equal(admission_on_reply(&a, ADMISSION_REVOKE,
-                                            &(struct controller_result){.http_status = 200}, false),
+                                            &(struct controller_result){.reply.kind = RESPONSE_OK}, false),
                          ADMISSION_READ_PEERS);
         assert_answer(evict_beside("k-broker-1",
                                    pod_list("k-broker-0", "'deletionTimestamp':'now',", RUNNING), &grants),
@@ -458,7 +462,7 @@ static void pods_on_one_node_are_judged_together_and_share_the_slot(void **state
 
 static void a_fault_of_the_gate_does_not_exempt_an_unready_pod(void **state)
 {
-        const struct controller_result denied = {.http_status = 403, .message = "grant the ACL"};
+        const struct controller_result denied = {.reply.kind = RESPONSE_DENIED, .message = "grant the ACL"};
 
         (void)state;
         assert_int_equal(admission_on_pods(&a, pod_list("k-broker-0", "", RUNNING)), ADMISSION_READ_PEERS);

@@ -13,11 +13,11 @@ static struct document doc; /* of the last response */
 static int outcome;
 
 /* A fake driver, whose one call the test completes. */
-static http_reply_fn reply_fn;
+static driver_reply_fn reply_fn;
 static void *reply_userdata;
 
-static int fake_call(struct driver *d, const struct driver_request *request, http_reply_fn fn, void *userdata,
-                     struct driver_call **ret)
+static int fake_call(struct driver *d, const struct driver_request *request, driver_reply_fn fn,
+                     void *userdata, struct driver_call **ret)
 {
         (void)d;
         (void)request;
@@ -45,21 +45,82 @@ static int respond(enum driver_op op, const char *body, size_t len)
         c.loop = loop;
         list_init(&c.queries);
         assert_int_equal(query_send(&c, &request, on_result, NULL, NULL), 0);
-        reply_fn(&(struct http_reply){.status = 200, .body = body, .body_len = len}, reply_userdata);
+        reply_fn(&(struct driver_reply){.http = {.status = 200, .body = body, .body_len = len}},
+                 reply_userdata);
         return outcome;
 }
 
-static int parse(const char *body, struct drain_answer *ret)
-{
-        int r = respond(DRIVER_DRAIN_POLL, body, strlen(body));
+static struct drain_report report; /* of the last response to a drain operation */
 
-        *ret = doc.drain;
-        return r;
+static enum response_kind respond_to_drain(int status, const char *body, size_t len)
+{
+        json_auto_t *json = document_load(body, len);
+
+        document_parse_drain(status, json, 1, &report);
+        drain_report_complete(&report);
+        return report.reply.kind;
+}
+
+static int parse(const char *body, struct drain_reply *ret)
+{
+        enum response_kind kind = respond_to_drain(200, body, strlen(body));
+
+        *ret = report.reply;
+        assert_true(kind == RESPONSE_OK || kind == RESPONSE_NONE);
+        return kind == RESPONSE_OK ? 0 : -EBADMSG;
+}
+
+static void each_error_has_its_kind(void **state)
+{
+        static const struct {
+                int status;
+                const char *body;
+                enum response_kind kind;
+        } rows[] = {
+                {400, "", RESPONSE_INVALID},
+                {401, "", RESPONSE_UNAUTHENTICATED},
+                {403, "", RESPONSE_DENIED},
+                {404, "<html>", RESPONSE_NONE},
+                {404, "{\"error\":\"unknown_broker\"}", RESPONSE_UNKNOWN_NODE},
+                {405, "", RESPONSE_UNEXPECTED},
+                {409, "{\"error\":\"busy\"}", RESPONSE_BUSY},
+                {409, "{\"broker\":1,\"drain_id\":\"d\",\"state\":\"draining\",\"leaders_remaining\":2}",
+                 RESPONSE_OK},
+                {410, "{\"error\":\"stale\"}", RESPONSE_STALE},
+                {410, "{\"error\":\"drain_ended\"}", RESPONSE_UNDONE},
+                {429, "", RESPONSE_WAIT},
+                {503, "", RESPONSE_UNAVAILABLE},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+                assert_int_equal(respond_to_drain(rows[i].status, rows[i].body, strlen(rows[i].body)),
+                                 rows[i].kind);
+                assert_int_equal(report.reply.remaining, rows[i].kind == RESPONSE_OK ? 2 : DRAIN_UNKNOWN);
+                assert_false(drain_reply_waits(&report.reply));
+        }
+}
+
+static void a_wait_without_a_ruling_gets_one_from_its_code(void **state)
+{
+        static const char held[] = "{\"error\":\"slot_held\",\"holder\":{\"broker\":2}}";
+        static const char unsafe[] = "{\"error\":\"unsafe\",\"risks\":{\"waiting_for\":4,\"list\":["
+                                     "{\"topic\":\"t\",\"partition\":5,\"risk\":\"unavailable\"},"
+                                     "{\"topic\":\"u\",\"partition\":6,\"risk\":\"one_copy_left\"}]}}";
+
+        (void)state;
+        (void)respond_to_drain(429, held, strlen(held));
+        assert_true(drain_reply_waits_for_slot(&report.reply));
+        assert_int_equal(report.reply.slot.broker, 2);
+        (void)respond_to_drain(429, unsafe, strlen(unsafe));
+        assert_true(drain_reply_waits_for_safety(&report.reply));
+        assert_int_equal(report.reply.blocked_total, 4);
+        assert_int_equal(report.details.n_blocked, 1);
 }
 
 static void a_whole_answer_is_taken(void **state)
 {
-        struct drain_answer a;
+        struct drain_reply a;
 
         (void)state;
         assert_int_equal(parse("{\"broker\":1,\"epoch\":4294967297,\"drain_id\":\"d\",\"state\":\"draining\","
@@ -74,14 +135,14 @@ static void a_whole_answer_is_taken(void **state)
         assert_int_equal(a.remaining, 3);
         assert_int_equal(a.moved, 4);
         assert_int_equal(a.generation, 7);
-        assert_int_equal(a.n_blocked, 1); /* the other one is only followed */
-        assert_string_equal(a.blocked[0].topic, "t");
+        assert_int_equal(report.details.n_blocked, 1); /* the other one is only followed */
+        assert_string_equal(report.details.blocked[0].topic, "t");
         assert_false(a.zookeeper_down);
 }
 
 static enum ruling_decision decision_without_ruling(const char *members)
 {
-        struct drain_answer a;
+        struct drain_reply a;
         char body[200];
 
         (void)snprintf(body, sizeof(body), "{\"broker\":1,\"drain_id\":\"d\",%s}", members);
@@ -125,7 +186,7 @@ static void L1_a_missing_or_odd_count_is_never_zero(void **state)
                 "{\"broker\":1,\"state\":\"drained\",\"leaders_remaining\":0",
                 "{\"broker\":1,\"state\":\"drained\",\"leaders_remaining\":0} x",
         };
-        struct drain_answer a;
+        struct drain_reply a;
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(bodies); i++)
@@ -136,17 +197,17 @@ static void truncation_at_every_byte_is_refused(void **state)
 {
         static const char whole[] =
                 "{\"broker\":1,\"epoch\":3,\"state\":\"drained\",\"leaders_remaining\":0}";
-        struct drain_answer a;
+        struct drain_reply a;
 
         (void)state;
         assert_int_equal(parse(whole, &a), 0);
         for (size_t n = 0; n < sizeof(whole) - 1; n++)
-                assert_int_equal(respond(DRIVER_DRAIN_POLL, whole, n), -EBADMSG);
+                assert_int_equal(respond_to_drain(200, whole, n), RESPONSE_NONE);
 }
 
 static void no_drain_needs_no_counts(void **state)
 {
-        struct drain_answer a;
+        struct drain_reply a;
 
         (void)state;
         assert_int_equal(parse("{\"broker\":1,\"state\":\"none\"}", &a), 0);
@@ -156,7 +217,7 @@ static void no_drain_needs_no_counts(void **state)
 
 static void either_word_for_a_lost_zookeeper_is_understood(void **state)
 {
-        struct drain_answer a;
+        struct drain_reply a;
 
         (void)state;
         assert_int_equal(parse("{\"broker\":1,\"state\":\"draining\",\"leaders_remaining\":0,"
@@ -175,7 +236,7 @@ static void a_long_list_is_kept_to_its_ceiling(void **state)
 {
         json_t *o = json_pack("{s:i, s:s, s:i, s:[]}", "broker", 1, "state", "draining", "leaders_remaining",
                               500, "blocked");
-        struct drain_answer a;
+        struct drain_reply a;
         char *text;
 
         (void)state;
@@ -186,7 +247,7 @@ static void a_long_list_is_kept_to_its_ceiling(void **state)
                                  0);
         text = json_dumps(o, 0);
         assert_int_equal(parse(text, &a), 0);
-        assert_int_equal(a.n_blocked, BLOCKED_MAX);
+        assert_int_equal(report.details.n_blocked, BLOCKED_MAX);
         free(text);
         json_decref(o);
 }
@@ -300,6 +361,8 @@ int main(void)
 {
         static const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_whole_answer_is_taken),
+                cmocka_unit_test(each_error_has_its_kind),
+                cmocka_unit_test(a_wait_without_a_ruling_gets_one_from_its_code),
                 cmocka_unit_test(L1_a_missing_or_odd_count_is_never_zero),
                 cmocka_unit_test(truncation_at_every_byte_is_refused),
                 cmocka_unit_test(a_missing_ruling_can_delay_a_verdict_but_not_justify_one),

@@ -90,7 +90,7 @@ static void L1_a_poll_without_an_answer_confirms_nothing(void **state)
         assert_int_equal(f.d.state, DRAIN_CONFIRMING);
         wait_for_tick(&f);
         broker_says(&f, EPOCH, 0);
-        feed_type(&f, DRAIN_EV_CONTROLLER_FAILED);
+        feed_type(&f, DRAIN_EV_REPLY);
         assert_int_equal(f.d.state, DRAIN_DRAINING);
         wait_for_tick(&f);
         controller_says(&f, CONTROLLER_DRAINED, 0, 2);
@@ -127,10 +127,12 @@ static void L1_a_controller_without_zookeeper_never_confirms(void **state)
                 if (!drain_phase_is_active(f.d.state))
                         break;
                 feed(&f, (struct drain_event){
-                                 .type = DRAIN_EV_CONTROLLER_ANSWER,
+                                 .type = DRAIN_EV_REPLY,
+                                 .reply.kind = RESPONSE_OK,
                                  .endpoint = -1,
-                                 .zookeeper_down = true,
-                                 .controller = {.state = CONTROLLER_INCOMPLETE, .ours = true, .epoch = EPOCH},
+                                 .reply.zookeeper_down = true,
+                                 .reply.state = CONTROLLER_INCOMPLETE,
+                                 .reply.epoch = EPOCH,
                          });
                 broker_says(&f, EPOCH, 0);
         }
@@ -185,14 +187,14 @@ static void controller_needs_it(struct fixture *f, int32_t needed)
 {
         wait_for_tick(f);
         feed(f, (struct drain_event){
-                        .type = DRAIN_EV_CONTROLLER_ANSWER,
+                        .type = DRAIN_EV_REPLY,
+                        .reply.kind = RESPONSE_OK,
                         .endpoint = -1,
-                        .controller = {.state = needed ? CONTROLLER_INCOMPLETE : CONTROLLER_DRAINED,
-                                       .ours = true,
-                                       .epoch = EPOCH,
-                                       .generation = 3,
-                                       .moved = 2,
-                                       .needed = needed},
+                        .reply.state = needed ? CONTROLLER_INCOMPLETE : CONTROLLER_DRAINED,
+                        .reply.epoch = EPOCH,
+                        .reply.generation = 3,
+                        .reply.moved = 2,
+                        .reply.ruling.decision = needed ? RULING_WAIT : RULING_NONE,
                 });
         broker_says(f, EPOCH, 0);
 }
@@ -230,11 +232,11 @@ static void L3_every_endpoint_is_tried_before_a_sleep(void **state)
         broker_says(&f, EPOCH, 5);
         assert_int_equal(f.d.endpoint, 0);
         for (int i = 1; i < 3; i++) {
-                feed_type(&f, DRAIN_EV_CONTROLLER_FAILED);
+                feed_type(&f, DRAIN_EV_REPLY);
                 assert_int_equal(f.fx.call, DRAIN_CALL_PUT);
                 assert_int_equal(f.d.endpoint, i);
         }
-        feed_type(&f, DRAIN_EV_CONTROLLER_FAILED);
+        feed_type(&f, DRAIN_EV_REPLY);
         assert_int_equal(f.fx.call, DRAIN_CALL_NONE);
         assert_true(f.fx.wake_ms > f.now);
 }
@@ -255,7 +257,7 @@ static void L3_the_sleep_is_decorrelated_jitter_between_100_ms_and_5_s(void **st
                 while (drain_phase_is_active(f.d.state)) {
                         int64_t sleep;
 
-                        feed_type(&f, DRAIN_EV_CONTROLLER_FAILED);
+                        feed_type(&f, DRAIN_EV_REPLY);
                         if (f.d.broker_asked)
                                 feed_type(&f, DRAIN_EV_BROKER_FAILED);
                         sleep = f.d.backoff_ms;
@@ -306,10 +308,10 @@ static void L5_zookeeper_named_as_the_cause_makes_it_incomplete(void **state)
                 wait_for_tick(&f);
                 if (f.d.call == DRAIN_CALL_NONE)
                         continue;
-                feed(&f, (struct drain_event){.type = DRAIN_EV_CONTROLLER_REFUSAL,
-                                              .refusal = REFUSAL_UNAVAILABLE,
+                feed(&f, (struct drain_event){.type = DRAIN_EV_REPLY,
+                                              .reply.kind = RESPONSE_UNAVAILABLE,
                                               .endpoint = -1,
-                                              .zookeeper_down = true});
+                                              .reply.zookeeper_down = true});
                 feed(&f, (struct drain_event){.type = DRAIN_EV_BROKER_ANSWER,
                                               .broker = {.epoch = EPOCH, .zookeeper_down = true}});
         }
@@ -327,9 +329,12 @@ static void R28_a_new_controller_that_knows_nothing_is_asked_again(void **state)
         wait_for_tick(&f);
         assert_int_equal(f.fx.call, DRAIN_CALL_GET);
         feed(&f, (struct drain_event){
-                         .type = DRAIN_EV_CONTROLLER_ANSWER,
+                         .type = DRAIN_EV_REPLY,
+                         .reply.kind = RESPONSE_OK,
                          .endpoint = 1,
-                         .controller = {.state = CONTROLLER_NONE, .epoch = EPOCH, .generation = 4},
+                         .reply.state = CONTROLLER_NONE,
+                         .reply.epoch = EPOCH,
+                         .reply.generation = 4,
                  });
         assert_int_equal(f.d.state, DRAIN_REQUESTING);
         assert_int_equal(f.fx.call, DRAIN_CALL_PUT);
@@ -366,17 +371,19 @@ static void D2_a_newer_incarnation_makes_the_drain_stale(void **state)
 static void L3_each_refusal_has_its_meaning(void **state)
 {
         static const struct {
-                enum drain_refusal refusal;
+                enum response_kind refusal;
                 enum drain_phase phase;
         } rows[] = {
-                {REFUSAL_UNKNOWN_NODE, DRAIN_UNKNOWN_BROKER},
-                {REFUSAL_STALE, DRAIN_STALE},
-                {REFUSAL_INVALID, DRAIN_INCOMPLETE},
-                {REFUSAL_DENIED, DRAIN_INCOMPLETE},
-                {REFUSAL_UNDONE, DRAIN_ABORTED},
-                {REFUSAL_BUSY, DRAIN_REQUESTING},
-                {REFUSAL_WAIT, DRAIN_REQUESTING},
-                {REFUSAL_UNAVAILABLE, DRAIN_REQUESTING},
+                {RESPONSE_UNKNOWN_NODE, DRAIN_UNKNOWN_BROKER},
+                {RESPONSE_STALE, DRAIN_STALE},
+                {RESPONSE_INVALID, DRAIN_INCOMPLETE},
+                {RESPONSE_UNAUTHENTICATED, DRAIN_INCOMPLETE},
+                {RESPONSE_DENIED, DRAIN_INCOMPLETE},
+                {RESPONSE_UNEXPECTED, DRAIN_REQUESTING},
+                {RESPONSE_UNDONE, DRAIN_ABORTED},
+                {RESPONSE_BUSY, DRAIN_REQUESTING},
+                {RESPONSE_WAIT, DRAIN_REQUESTING},
+                {RESPONSE_UNAVAILABLE, DRAIN_REQUESTING},
         };
         struct fixture f;
 
@@ -400,7 +407,7 @@ static void L3_an_unknown_broker_that_leads_partitions_is_not_done(void **state)
         broker_says(&f, EPOCH, 7);
         while (drain_phase_is_active(f.d.state)) {
                 if (f.d.call != DRAIN_CALL_NONE)
-                        controller_refuses(&f, REFUSAL_UNKNOWN_NODE);
+                        controller_refuses(&f, RESPONSE_UNKNOWN_NODE);
                 else if (f.d.broker_asked)
                         broker_says(&f, EPOCH, 7);
                 else
@@ -419,7 +426,7 @@ static void L3_what_a_broker_said_before_it_fell_silent_does_not_keep_an_unknown
         start_accepted(&f, 7);
         wait_for_tick(&f);
         feed_type(&f, DRAIN_EV_BROKER_FAILED); /* it has crashed, and its session expires */
-        controller_refuses(&f, REFUSAL_UNKNOWN_NODE);
+        controller_refuses(&f, RESPONSE_UNKNOWN_NODE);
         assert_int_equal(f.d.state, DRAIN_UNKNOWN_BROKER);
 }
 
@@ -497,14 +504,14 @@ static void an_undo_cancels_what_is_in_flight_and_deletes(void **state)
         assert_int_equal(f.d.state, DRAIN_UNDOING);
         assert_true(f.fx.cancel_calls);
         assert_int_equal(f.fx.call, DRAIN_CALL_DELETE);
-        controller_refuses(&f, REFUSAL_UNAVAILABLE);
+        controller_refuses(&f, RESPONSE_UNAVAILABLE);
         assert_int_equal(f.fx.call, DRAIN_CALL_DELETE); /* the other endpoint */
-        controller_refuses(&f, REFUSAL_STALE);
+        controller_refuses(&f, RESPONSE_STALE);
         assert_int_equal(f.d.state, DRAIN_ABORTED);
         assert_int_equal(f.d.why, DRAIN_WHY_UNDONE);
 
         feed_type(&f, DRAIN_EV_UNDO);
-        controller_refuses(&f, REFUSAL_UNKNOWN_NODE);
+        controller_refuses(&f, RESPONSE_UNKNOWN_NODE);
         assert_int_equal(f.d.state, DRAIN_UNKNOWN_BROKER);
 }
 
@@ -610,7 +617,7 @@ static void L3_the_sleep_grows_to_its_ceiling(void **state)
         feed_type(&f, DRAIN_EV_START);
         broker_says(&f, EPOCH, 5);
         for (size_t i = 0; i < ARRAY_SIZE(want); i++) {
-                feed_type(&f, DRAIN_EV_CONTROLLER_FAILED);
+                feed_type(&f, DRAIN_EV_REPLY);
                 if (f.d.broker_asked)
                         broker_says(&f, EPOCH, 5);
                 assert_int_equal(f.fx.wake_ms - f.now, want[i]);
@@ -648,25 +655,28 @@ static void D2_a_newer_registration_at_the_controller_makes_it_stale(void **stat
         start_accepted(&f, 4);
         wait_for_tick(&f);
         feed(&f, (struct drain_event){
-                         .type = DRAIN_EV_CONTROLLER_ANSWER,
+                         .type = DRAIN_EV_REPLY,
+                         .reply.kind = RESPONSE_OK,
                          .endpoint = -1,
-                         .controller = {.state = CONTROLLER_NONE, .epoch = EPOCH + 1, .generation = 9},
+                         .reply.state = CONTROLLER_NONE,
+                         .reply.epoch = EPOCH + 1,
+                         .reply.generation = 9,
                  });
         assert_int_equal(f.d.state, DRAIN_STALE);
 }
 
 static void a_controller_that_is_busy_is_a_controller(void **state)
 {
-        static const int statuses[] = {409, 429};
+        static const enum response_kind kinds[] = {RESPONSE_BUSY, RESPONSE_WAIT};
         struct fixture f;
 
         (void)state;
-        for (size_t i = 0; i < ARRAY_SIZE(statuses); i++) {
+        for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
                 init(&f, &standard, 1);
                 feed_type(&f, DRAIN_EV_START);
                 broker_says(&f, EPOCH, 5);
                 while (f.now - f.d.started_ms < 3 * standard.budgets.no_controller_ms) {
-                        controller_refuses(&f, statuses[i]);
+                        controller_refuses(&f, kinds[i]);
                         if (f.d.broker_asked)
                                 broker_says(&f, EPOCH, 5);
                         wait_for_tick(&f);
@@ -686,7 +696,7 @@ static void L5_the_brokers_word_on_zookeeper_counts_when_no_controller_is_there_
                 wait_for_tick(&f);
                 if (f.d.call == DRAIN_CALL_NONE)
                         continue;
-                feed_type(&f, DRAIN_EV_CONTROLLER_FAILED);
+                feed_type(&f, DRAIN_EV_REPLY);
                 feed(&f, (struct drain_event){
                                  .type = DRAIN_EV_BROKER_ANSWER,
                                  .broker = {.epoch = EPOCH, .leaders = 4, .zookeeper_down = true},
@@ -720,10 +730,12 @@ static void an_undo_accepted_without_zookeeper_is_not_done(void **state)
         start_accepted(&f, 4);
         feed_type(&f, DRAIN_EV_UNDO);
         feed(&f, (struct drain_event){
-                         .type = DRAIN_EV_CONTROLLER_ANSWER,
+                         .type = DRAIN_EV_REPLY,
+                         .reply.kind = RESPONSE_OK,
                          .endpoint = -1,
-                         .zookeeper_down = true,
-                         .controller = {.state = CONTROLLER_DRAINING, .ours = true, .epoch = EPOCH},
+                         .reply.zookeeper_down = true,
+                         .reply.state = CONTROLLER_DRAINING,
+                         .reply.epoch = EPOCH,
                  });
         assert_int_equal(f.d.state, DRAIN_UNDOING);
         assert_int_equal(f.fx.call, DRAIN_CALL_DELETE);
@@ -751,25 +763,28 @@ static void any_sequence_of_events_keeps_the_invariants(void **state)
 
                         seed = seed * UINT32_C(1664525) + UINT32_C(1013904223);
                         ev.type = (enum drain_event_type)((seed >> 8) % N_DRAIN_EVENTS);
+                        if (controller_busy && (seed >> 5) % 4 == 0)
+                                ev.type = DRAIN_EV_REPLY;
                         /* the shell delivers results only of calls that were made */
-                        if (ev.type >= DRAIN_EV_CONTROLLER_ANSWER && ev.type <= DRAIN_EV_CONTROLLER_FAILED &&
-                            !controller_busy)
+                        if (ev.type == DRAIN_EV_REPLY && !controller_busy)
                                 ev.type = DRAIN_EV_TICK;
                         if ((ev.type == DRAIN_EV_BROKER_ANSWER || ev.type == DRAIN_EV_BROKER_FAILED) &&
                             !f.d.broker_asked)
                                 ev.type = DRAIN_EV_TICK;
-                        ev.refusal = (enum drain_refusal)((seed >> 12) % N_DRAIN_REFUSALS);
-                        ev.zookeeper_down = (seed >> 16) % 8 == 0;
+                        ev.reply.kind = (seed >> 7) % 2
+                                                ? RESPONSE_OK
+                                                : (enum response_kind)((seed >> 12) % N_RESPONSE_KINDS);
+                        ev.reply.zookeeper_down = (seed >> 16) % 8 == 0;
 
-                        ev.controller.state =
+                        ev.reply.state =
                                 (enum controller_drain_state)((seed >> 20) % N_CONTROLLER_DRAIN_STATES);
-                        ev.controller.epoch = EPOCH;
-                        ev.controller.remaining = (int32_t)((seed >> 24) % 3);
+                        ev.reply.epoch = EPOCH;
+                        ev.reply.remaining = (int32_t)((seed >> 24) % 3);
                         ev.broker.epoch = EPOCH;
                         ev.broker.leaders = (int32_t)((seed >> 26) % 2);
-                        ev.broker.single = ev.controller.rf1_led = (int32_t)((seed >> 27) % 2);
-                        if (ev.refusal == REFUSAL_WAIT && (seed >> 28) % 3 < 2)
-                                ev.ruling = ruling_of_refusal(ev.ruling, (seed >> 28) % 3 == 0);
+                        ev.broker.single = ev.reply.rf1_led = (int32_t)((seed >> 27) % 2);
+                        if (ev.reply.kind == RESPONSE_WAIT && (seed >> 28) % 3 < 2)
+                                ev.reply.ruling = ruling_of_refusal(ev.reply.ruling, (seed >> 28) % 3 == 0);
                         f.now += ev.type == DRAIN_EV_TICK && f.fx.wake_ms != DRAIN_NEVER
                                          ? MAX(f.fx.wake_ms - f.now, INT64_C(0))
                                          : (int64_t)((seed >> 10) % 50);
@@ -791,7 +806,7 @@ static void a_new_epoch_ends_the_drain_only_if_the_process_has_changed(void **st
                 init(&f, &standard, 1);
                 feed_type(&f, DRAIN_EV_START);
                 feed(&f, ev);
-                controller_refuses(&f, REFUSAL_STALE);
+                controller_refuses(&f, RESPONSE_STALE);
                 wait_for_tick(&f);
                 ev.broker.epoch++;
                 ev.broker.process_ms = process_ms;
@@ -811,7 +826,7 @@ static void a_stop_that_begins_between_two_sessions_waits_for_the_next(void **st
         init(&f, &standard, 1);
         feed_type(&f, DRAIN_EV_START);
         feed(&f, ev);
-        controller_refuses(&f, REFUSAL_UNKNOWN_NODE);
+        controller_refuses(&f, RESPONSE_UNKNOWN_NODE);
         assert_int_equal(f.d.state, DRAIN_REQUESTING);
         wait_for_tick(&f);
         ev.broker.epoch = EPOCH;

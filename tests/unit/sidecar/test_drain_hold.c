@@ -16,7 +16,7 @@ static const char *renewed; /* the id that the last question was asked under */
 
 int64_t __wrap_clock_real_ms(void);
 int64_t __wrap_clock_mono_ms(void);
-int __wrap_drain_run_query(struct drain_run *run, const char *renew, drain_query_fn fn, void *userdata);
+int __wrap_drain_run_query(struct drain_run *run, const char *renew, query_fn fn, void *userdata);
 
 int64_t __wrap_clock_real_ms(void)
 {
@@ -28,7 +28,7 @@ int64_t __wrap_clock_mono_ms(void)
         return mono_ms;
 }
 
-int __wrap_drain_run_query(struct drain_run *run, const char *renew, drain_query_fn fn, void *userdata)
+int __wrap_drain_run_query(struct drain_run *run, const char *renew, query_fn fn, void *userdata)
 {
         (void)run;
         (void)fn;

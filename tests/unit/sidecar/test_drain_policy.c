@@ -13,11 +13,11 @@
 static void controller_waits(struct fixture *f, bool slot_held, int32_t remaining)
 {
         feed(f, (struct drain_event){
-                        .type = DRAIN_EV_CONTROLLER_REFUSAL,
-                        .refusal = REFUSAL_WAIT,
+                        .type = DRAIN_EV_REPLY,
+                        .reply.kind = RESPONSE_WAIT,
                         .endpoint = -1,
-                        .ruling = ruling_of_refusal((struct ruling){0}, slot_held),
-                        .controller = {.remaining = remaining},
+                        .reply.ruling = ruling_of_refusal((struct ruling){0}, slot_held),
+                        .reply.remaining = remaining,
                 });
 }
 
@@ -51,13 +51,13 @@ static void start_as(struct fixture *f, enum stop_caller caller, int64_t deadlin
 /* One round in which both count zero, with @single partitions of one replica. */
 static void round_at_zero(struct fixture *f, int32_t single)
 {
-        feed(f, (struct drain_event){.type = DRAIN_EV_CONTROLLER_ANSWER,
+        feed(f, (struct drain_event){.type = DRAIN_EV_REPLY,
+                                     .reply.kind = RESPONSE_OK,
                                      .endpoint = -1,
-                                     .controller = {.state = CONTROLLER_DRAINED,
-                                                    .ours = true,
-                                                    .epoch = EPOCH,
-                                                    .generation = 3,
-                                                    .rf1_led = single}});
+                                     .reply.state = CONTROLLER_DRAINED,
+                                     .reply.epoch = EPOCH,
+                                     .reply.generation = 3,
+                                     .reply.rf1_led = single});
         if (f->d.broker_asked)
                 feed(f, (struct drain_event){.type = DRAIN_EV_BROKER_ANSWER,
                                              .broker = {.epoch = EPOCH, .single = single}});
@@ -246,7 +246,7 @@ static void D3_a_drained_broker_that_the_controller_gave_up_is_not_called_draine
 static void D3_what_the_controller_says_of_an_ended_drain(void **state)
 {
         static const struct {
-                struct drain_answer a;
+                struct drain_reply a;
                 enum drain_hold_verdict verdict;
         } cases[] = {
                 {{.state = CONTROLLER_DRAINED, .epoch = EPOCH}, DRAIN_HOLD_KEPT},

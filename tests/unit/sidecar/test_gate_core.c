@@ -33,12 +33,14 @@ static struct gate_verdict decide(const struct controller_result *result, bool p
 
 static struct gate_verdict decide_on(enum controller_drain_state state, int32_t remaining)
 {
-        struct drain_answer a = {.state = state, .remaining = remaining, .drain_id = "d"};
+        static const struct drain_details details;
+        const struct drain_reply a = {.kind = RESPONSE_OK,
+                                      .state = state,
+                                      .remaining = remaining,
+                                      .drain_id = "d",
+                                      .ruling.decision = RULING_GO};
 
-        return decide(
-                &(struct controller_result){
-                        .http_status = 200, .drain = &a, .ruling.decision = RULING_GO, .message = ""},
-                false);
+        return decide(&(struct controller_result){.reply = a, .details = &details, .message = ""}, false);
 }
 
 static void assert_waits(const struct gate_verdict *v, const char *part)
@@ -112,51 +114,53 @@ static void L1_only_zero_lets_it_go(void **state)
 
 static void another_broker_or_an_unsafe_moment_is_waited_for(void **state)
 {
-        struct slot_info slot = {.held = true, .broker = 1, .state = "down"};
-        struct gate_verdict v = decide(
-                &(struct controller_result){
-                        .http_status = 429, .slot_held = true, .slot = &slot, .message = ""},
-                false);
+        struct controller_result r = {.reply = {.kind = RESPONSE_WAIT,
+                                                .ruling = {RULING_WAIT, CAUSE_SLOT_HELD, GAP_NO_SLOT},
+                                                .slot = {.held = true, .broker = 1, .state = "down"}},
+                                      .message = ""};
+        struct gate_verdict v = decide(&r, false);
 
         (void)state;
         assert_waits(&v, "broker 1 holds the drain slot (down)");
-        slot.broker = 2; /* its own, which another sidecar has begun a moment ago */
-        v = decide(
-                &(struct controller_result){
-                        .http_status = 429, .slot_held = true, .slot = &slot, .message = ""},
-                false);
+        r.reply.slot.broker = 2; /* its own, which another sidecar has begun a moment ago */
+        v = decide(&r, false);
         assert_waits(&v, "has started");
-        v = decide(
-                &(struct controller_result){
-                        .http_status = 429, .unsafe = true, .blocked_total = 4, .message = ""},
-                false);
+        r.reply.ruling.cause = CAUSE_REPLICAS;
+        r.reply.blocked_total = 4;
+        v = decide(&r, false);
         assert_waits(&v, "4 partitions would be unavailable");
-        v = decide(&(struct controller_result){.http_status = 429,
-                                               .unsafe = true,
-                                               .has_cause = true,
-                                               .message = "broker 3 is unhealthy"},
-                   false);
+        r.has_cause = true;
+        r.message = "broker 3 is unhealthy";
+        v = decide(&r, false);
         assert_waits(&v, "cannot stop yet: broker 3 is unhealthy");
-        assert_true(decide(&(struct controller_result){.http_status = 404, .message = ""}, false).allow);
+        assert_true(
+                decide(&(struct controller_result){.reply.kind = RESPONSE_UNKNOWN_NODE, .message = ""}, false)
+                        .allow);
 }
 
 /* L3: a missing right does not get better by waiting, but a new token may be on its way. */
 static void a_refusal_for_good_ends_it(void **state)
 {
-        struct gate_verdict v =
-                decide(&(struct controller_result){.http_status = 401, .message = "needs the token"}, false);
+        struct gate_verdict v = decide(&(struct controller_result){.reply.kind = RESPONSE_UNAUTHENTICATED,
+                                                                   .message = "needs the token"},
+                                       false);
 
         (void)state;
         assert_false(v.allow);
         assert_int_equal(v.code, 429);
-        assert_int_equal(decide(&(struct controller_result){.http_status = 403, .message = ""}, false).code,
-                         403);
+        assert_int_equal(
+                decide(&(struct controller_result){.reply.kind = RESPONSE_DENIED, .message = ""}, false).code,
+                403);
         assert_non_null(strstr(v.message, "needs the token"));
+        /* A proxy's rejection is no silence, which would let the eviction pass in the end. */
+        assert_false(
+                decide(&(struct controller_result){.reply.kind = RESPONSE_UNEXPECTED, .message = ""}, true)
+                        .allow);
 }
 
 static void L5_silence_is_not_waited_for_without_end(void **state)
 {
-        struct controller_result down = {.http_status = 503, .message = "no quorum"};
+        struct controller_result down = {.reply.kind = RESPONSE_UNAVAILABLE, .message = "no quorum"};
         struct gate_verdict v = decide(NULL, false);
         struct evidence s = {0};
 
@@ -180,40 +184,39 @@ static void L5_silence_is_not_waited_for_without_end(void **state)
 
 static void a_drain_is_renewed_and_else_begun(void **state)
 {
-        struct drain_answer a = {.state = CONTROLLER_DRAINING, .drain_id = "d"};
-        struct controller_result r = {.http_status = 200, .drain = &a, .ruling.decision = RULING_GO};
+        struct drain_reply a = {.kind = RESPONSE_OK, .state = CONTROLLER_DRAINING, .drain_id = "d"};
 
         (void)state;
-        assert_int_equal(gate_next(&r), GATE_RENEW);
+        assert_int_equal(gate_next(&a), GATE_RENEW);
         a.state = CONTROLLER_NONE;
-        assert_int_equal(gate_next(&r), GATE_START);
+        assert_int_equal(gate_next(&a), GATE_START);
         a.state = CONTROLLER_WAITING; /* it waits only as long as it is asked for */
-        assert_int_equal(gate_next(&r), GATE_START);
+        assert_int_equal(gate_next(&a), GATE_START);
         a.state = CONTROLLER_CLUSTER_STOP;
-        assert_int_equal(gate_next(&r), GATE_ANSWER);
-        r.drain = NULL;
-        assert_int_equal(gate_next(&r), GATE_ANSWER);
+        assert_int_equal(gate_next(&a), GATE_ANSWER);
+        a = drain_reply_of(RESPONSE_DENIED);
+        assert_int_equal(gate_next(&a), GATE_ANSWER);
 }
 
 static void an_eviction_after_a_forced_move_is_unprotected(void **state)
 {
-        struct drain_answer a = {.state = CONTROLLER_DRAINED};
-        struct controller_result r = {.http_status = 200, .drain = &a, .ruling.decision = RULING_GO};
+        struct controller_result r = {
+                .reply = {.kind = RESPONSE_OK, .state = CONTROLLER_DRAINED, .ruling.decision = RULING_GO}};
         struct gate_verdict v;
 
         (void)state;
-        for (; a.forced.count < 2; a.forced.count++) {
+        for (; r.reply.forced.count < 2; r.reply.forced.count++) {
                 gate_decide(&(struct gate_heard){.broker = 2, .result = &r}, &v);
                 assert_true(v.allow);
-                assert_int_equal(v.gap, a.forced.count ? GAP_RECORDS_AT_RISK : GAP_NONE);
-                assert_int_equal(strstr(v.message, "acks=1") != NULL, a.forced.count);
+                assert_int_equal(v.gap, r.reply.forced.count ? GAP_RECORDS_AT_RISK : GAP_NONE);
+                assert_int_equal(strstr(v.message, "acks=1") != NULL, r.reply.forced.count);
         }
 }
 
 static void a_dry_run_is_let_go_with_a_warning(void **state)
 {
         struct document d = {.check = {.common.freshness = DOC_CURRENT, .drain_state = "none"}};
-        struct controller_result r = {.http_status = 200, .doc = &d};
+        struct controller_result r = {.reply.kind = RESPONSE_OK, .doc = &d};
         struct gate_heard h = {.broker = 2, .result = &r};
         struct gate_verdict v;
 

@@ -142,7 +142,7 @@ static void a_scale_down_needs_proof_that_a_broker_has_no_replicas(void **state)
 
         (void)state;
         assert_true(scale_broker_is_empty(&found));
-        assert_true(scale_broker_is_empty(&(struct controller_result){.unknown_broker = true}));
+        assert_true(scale_broker_is_empty(&(struct controller_result){.reply.kind = RESPONSE_UNKNOWN_NODE}));
         assert_false(scale_broker_is_empty(&silence));
         scale_refuse(&review, 0, 3, &silence, &v);
         assert_non_null(strstr(v.message, "cannot tell whether broker 3 has replicas: timed out"));

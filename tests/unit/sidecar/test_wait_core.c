@@ -22,21 +22,24 @@ static const struct kind fixed = {BY_SERVICE, DEADLINE_PROCEED, true},
                          in_reboot = {BY_REBOOT, DEADLINE_BLOCK, false},
                          open = {BY_SERVICE, DEADLINE_PROCEED, false},
                          blocking = {BY_SERVICE, DEADLINE_BLOCK, true};
-static const struct drain_event held = {.type = DRAIN_EV_CONTROLLER_REFUSAL,
-                                        .refusal = REFUSAL_WAIT,
-                                        .ruling = {RULING_WAIT, CAUSE_SLOT_HELD, GAP_NO_SLOT}};
-static const struct drain_event unsafe = {.type = DRAIN_EV_CONTROLLER_REFUSAL,
-                                          .refusal = REFUSAL_WAIT,
-                                          .ruling = {RULING_WAIT, CAUSE_REPLICAS, GAP_UNSAFE}};
-static const struct drain_event needed = {
-        .type = DRAIN_EV_CONTROLLER_ANSWER,
-        .controller = {.state = CONTROLLER_INCOMPLETE, .epoch = EPOCH, .needed = 1},
-        .ruling = {RULING_WAIT, CAUSE_REPLICAS, GAP_UNSAFE}};
-static const struct drain_event drained = {.type = DRAIN_EV_CONTROLLER_ANSWER,
-                                           .controller = {.state = CONTROLLER_DRAINED, .epoch = EPOCH},
-                                           .ruling = {.decision = RULING_GO}};
-static const struct drain_event denied = {.type = DRAIN_EV_CONTROLLER_REFUSAL, .refusal = REFUSAL_DENIED};
-static const struct drain_event no_controller = {.type = DRAIN_EV_CONTROLLER_FAILED};
+static const struct drain_event held = {.type = DRAIN_EV_REPLY,
+                                        .reply.kind = RESPONSE_WAIT,
+                                        .reply.ruling = {RULING_WAIT, CAUSE_SLOT_HELD, GAP_NO_SLOT}};
+static const struct drain_event unsafe = {.type = DRAIN_EV_REPLY,
+                                          .reply.kind = RESPONSE_WAIT,
+                                          .reply.ruling = {RULING_WAIT, CAUSE_REPLICAS, GAP_UNSAFE}};
+static const struct drain_event needed = {.type = DRAIN_EV_REPLY,
+                                          .reply.kind = RESPONSE_OK,
+                                          .reply.state = CONTROLLER_INCOMPLETE,
+                                          .reply.epoch = EPOCH,
+                                          .reply.ruling = {RULING_WAIT, CAUSE_REPLICAS, GAP_UNSAFE}};
+static const struct drain_event drained = {.type = DRAIN_EV_REPLY,
+                                           .reply.kind = RESPONSE_OK,
+                                           .reply.state = CONTROLLER_DRAINED,
+                                           .reply.epoch = EPOCH,
+                                           .reply.ruling = {.decision = RULING_GO}};
+static const struct drain_event denied = {.type = DRAIN_EV_REPLY, .reply.kind = RESPONSE_DENIED};
+static const struct drain_event no_controller = {.type = DRAIN_EV_REPLY};
 
 static struct fixture f;
 static struct node_probe broker;
@@ -188,7 +191,7 @@ static void a_stop_of_all_brokers_is_not_blocked(void **state)
 
         (void)state;
         begin(blocking);
-        ev.queue = (struct queue_report){.known = true, .all_stopping = true};
+        ev.reply.queue = (struct queue_report){.known = true, .all_stopping = true};
         assert_false(lasts(ev, DEADLINE_MS + 1));
 }
 

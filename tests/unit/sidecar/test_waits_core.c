@@ -25,10 +25,9 @@ static enum admission_outcome attempt_at(int second)
         static const struct wait_limits limits = {.budgets.silent_ms = 30000};
         const struct controller_result failure = {
                 .error = -EIO, .contact = attempt.failure, .message = "failed"};
-        const struct controller_result cleared = {.http_status = 200,
-                                                  .drain =
-                                                          &(struct drain_answer){.state = CONTROLLER_CLEARED},
-                                                  .ruling.decision = RULING_GO,
+        const struct controller_result cleared = {.reply.kind = RESPONSE_OK,
+                                                  .reply.state = CONTROLLER_CLEARED,
+                                                  .reply.ruling.decision = RULING_GO,
                                                   .message = ""};
         json_t *list = pod_list(attempt.pod, "", attempt.status ?: READY RUNNING);
         enum admission_action next;
@@ -265,11 +264,11 @@ static void a_deletion_that_nobody_repeats_is_noticed(void **state)
 
 static void a_stop_without_the_slot_needs_two_periods_of_its_own(void **state)
 {
-        const struct controller_result cleared = {.http_status = 200,
-                                                  .drain =
-                                                          &(struct drain_answer){.state = CONTROLLER_CLEARED},
-                                                  .ruling = {RULING_GO, CAUSE_SLOTLESS_TURN, GAP_NO_SLOT},
-                                                  .message = ""};
+        const struct controller_result cleared = {
+                .reply.kind = RESPONSE_OK,
+                .reply.state = CONTROLLER_CLEARED,
+                .reply.ruling = {RULING_GO, CAUSE_SLOTLESS_TURN, GAP_NO_SLOT},
+                .message = ""};
 
         (void)state;
         for (int taken = 0; taken <= 2; taken++) {
