@@ -97,7 +97,7 @@ void drain_metrics_recall(const char *path)
         note_unprotected(drain_record_unprotected_ms(path));
 }
 
-void drain_metrics_note(const struct drain_status *s, enum drain_phase from)
+void drain_metrics_note(const struct stop_status *s, enum drain_phase from)
 {
         int64_t left_ms = forecast_left_ms(&s->forecast);
 

@@ -6,7 +6,7 @@
 
 void drain_metrics_init(void); /* once a process */
 /* After each change; @from: the state before. */
-void drain_metrics_note(const struct drain_status *s, enum drain_phase from);
+void drain_metrics_note(const struct stop_status *s, enum drain_phase from);
 /* Reads a stop record, so that an unprotected stop shows after a reboot, and if the hook ran without the
  * sidecar. */
 void drain_metrics_recall(const char *path);

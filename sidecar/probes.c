@@ -104,7 +104,7 @@ static void get_livez(struct http_request *r)
 static void get_status(struct http_request *r)
 {
         struct probes *p = r->owner;
-        const struct drain_status *st = drain_run_status(p->run);
+        const struct stop_status *st = drain_run_status(p->run);
         const char *format = http_query(r, "format");
         char line[512];
         struct buf text;

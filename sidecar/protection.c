@@ -75,7 +75,7 @@ static void log_changes(const struct findings *before, const struct findings *f)
 /* What only this process knows. */
 static void add_own_findings(struct protection *p, struct findings *f)
 {
-        const struct drain_status *st = drain_run_status(p->run);
+        const struct stop_status *st = drain_run_status(p->run);
         enum override_kind override = drain_run_override(p->run);
         char line[DRAIN_LINE_SIZE];
 

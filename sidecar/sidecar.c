@@ -80,7 +80,7 @@ static bool is_written(const struct active_drain *old, const struct active_drain
         return json_equal(was, is) && llabs(old->deadline_real_ms - a->deadline_real_ms) < slack_ms;
 }
 
-static void save_active(struct sidecar *s, const struct drain_status *st)
+static void save_active(struct sidecar *s, const struct stop_status *st)
 {
         int64_t now_ms = clock_real_ms();
         struct active_drain a = {*drain_run_request(s->run), st->broker, now_ms + st->deadline_in_ms};
@@ -95,7 +95,7 @@ static void save_active(struct sidecar *s, const struct drain_status *st)
         s->written = a;
 }
 
-static void save_end(struct sidecar *s, const struct drain_status *st)
+static void save_end(struct sidecar *s, const struct stop_status *st)
 {
         int r;
 
@@ -115,7 +115,7 @@ static void forget_drain(struct sidecar *s)
         s->written.request.drain_id[0] = '\0';
 }
 
-static void end_drain(struct sidecar *s, const struct drain_status *st)
+static void end_drain(struct sidecar *s, const struct stop_status *st)
 {
         save_end(s, st);
         drain_hold_begin(&s->hold, st, s->config->drained_hold_ms);
@@ -124,7 +124,7 @@ static void end_drain(struct sidecar *s, const struct drain_status *st)
 /* L10: a sidecar that was restarted goes on renewing what the one before had drained. */
 static void take_up_hold(struct sidecar *s)
 {
-        cleanup_with(freep) struct drain_status *st = calloc(1, sizeof(*st));
+        cleanup_with(freep) struct stop_status *st = calloc(1, sizeof(*st));
 
         if (st && drain_record_read(s->last_path, st) == 0)
                 drain_hold_begin(&s->hold, st, s->config->drained_hold_ms);
@@ -132,14 +132,14 @@ static void take_up_hold(struct sidecar *s)
 
 /* --- what others see --- */
 
-static json_t *status_line(const struct drain_status *st)
+static json_t *status_line(const struct stop_status *st)
 {
         json_t *status = drain_status_to_json(st);
 
         return status ? json_pack("{s:b, s:o}", "ok", 1, "status", status) : NULL;
 }
 
-static void publish(struct sidecar *s, const struct drain_status *st)
+static void publish(struct sidecar *s, const struct stop_status *st)
 {
         json_t *line = status_line(st);
 
@@ -148,7 +148,7 @@ static void publish(struct sidecar *s, const struct drain_status *st)
         json_decref(line);
 }
 
-static void tell_systemd(struct sidecar *s, const struct drain_status *st)
+static void tell_systemd(struct sidecar *s, const struct stop_status *st)
 {
         char text[64];
 
@@ -175,7 +175,7 @@ static void leave(struct sidecar *s)
 }
 
 /* A wait without a limit must not hold up this unit's stop. Its hook continues without the sidecar. */
-static bool delays_exit(const struct sidecar *s, const struct drain_status *st)
+static bool delays_exit(const struct sidecar *s, const struct stop_status *st)
 {
         bool is_long =
                 drain_status_is_open(st) && st->elapsed_ms > stop_plan_deadline_ms(&s->config->limits, 0);
@@ -185,7 +185,7 @@ static bool delays_exit(const struct sidecar *s, const struct drain_status *st)
 
 static void on_change(struct drain_run *run, enum drain_phase from, void *userdata)
 {
-        const struct drain_status *st = drain_run_status(run);
+        const struct stop_status *st = drain_run_status(run);
         struct sidecar *s = userdata;
 
         drain_record_change(&s->record, st, from);
@@ -219,7 +219,7 @@ static void on_change(struct drain_run *run, enum drain_phase from, void *userda
 static int on_heartbeat(struct loop *l, void *userdata)
 {
         struct sidecar *s = userdata;
-        const struct drain_status *st = drain_run_status(s->run);
+        const struct stop_status *st = drain_run_status(s->run);
 
         (void)l;
         (void)sd_notify(0, "WATCHDOG=1"); /* ignored where no watchdog is set */
@@ -501,7 +501,7 @@ static int on_leave(struct loop *l, void *userdata)
 static void on_signal(int signo, void *userdata)
 {
         struct sidecar *s = userdata;
-        const struct drain_status *st;
+        const struct stop_status *st;
 
         if (signo == SIGHUP) {
                 reload(s);

@@ -23,7 +23,7 @@ enum drain_hold_verdict drain_hold_judge(int64_t epoch, const struct drain_reply
         }
 }
 
-void drain_hold_begin(struct drain_hold *h, const struct drain_status *s, int64_t hold_ms)
+void drain_hold_begin(struct drain_hold *h, const struct stop_status *s, int64_t hold_ms)
 {
         /* Incomplete: only if a controller had taken it up, and for the broker it was meant for. */
         h->watching = (s->state == DRAIN_DRAINED || s->state == DRAIN_INCOMPLETE) &&

@@ -15,7 +15,7 @@ struct drain_hold {       /* embed; zeroed; lives as long as the run */
 
 /* @s has ended just now, or had when the last sidecar wrote it down; @hold_ms: how long it is renewed from
  * its end on. */
-void drain_hold_begin(struct drain_hold *h, const struct drain_status *s, int64_t hold_ms);
+void drain_hold_begin(struct drain_hold *h, const struct stop_status *s, int64_t hold_ms);
 /* Another drain begins, or this one is undone. */
 void drain_hold_end(struct drain_hold *h);
 /* Now and then: renew, or only look. When the controller does not keep it any longer, the run is told. */

@@ -47,7 +47,7 @@ static const struct event *const endings[N_DRAIN_PHASES] = {
         [DRAIN_LOST] = &lost,         [DRAIN_CLEARED] = &cleared,
 };
 
-static void emit(const struct event *e, const struct drain_status *s)
+static void emit(const struct event *e, const struct stop_status *s)
 {
         char line[DRAIN_LINE_SIZE];
 
@@ -72,14 +72,14 @@ static void emit(const struct event *e, const struct drain_status *s)
                           });
 }
 
-static bool has_new_cause(const struct drain_record *r, const struct drain_status *s, int64_t now_ms)
+static bool has_new_cause(const struct drain_record *r, const struct stop_status *s, int64_t now_ms)
 {
         if (!drain_phase_is_waiting(s->state) || s->ruling.cause == CAUSE_NONE || s->ruling.cause == r->cause)
                 return false;
         return r->cause == CAUSE_NONE || now_ms - r->cause_ms >= PROGRESS_MS;
 }
 
-void drain_record_change(struct drain_record *r, const struct drain_status *s, enum drain_phase from)
+void drain_record_change(struct drain_record *r, const struct stop_status *s, enum drain_phase from)
 {
         int64_t now_ms = clock_mono_ms();
 
@@ -178,7 +178,7 @@ int drain_record_write_json(const char *path, json_t *status)
         return set_env(status, "invocation_id", "INVOCATION_ID") ?: replace(path, status);
 }
 
-int drain_record_write(const char *path, const struct drain_status *s)
+int drain_record_write(const char *path, const struct stop_status *s)
 {
         cleanup_with(json_decrefp) json_t *o = drain_status_to_json(s);
 
@@ -199,7 +199,7 @@ static json_t *read_object(const char *path)
         return o;
 }
 
-int drain_record_read(const char *path, struct drain_status *ret)
+int drain_record_read(const char *path, struct stop_status *ret)
 {
         cleanup_with(json_decrefp) json_t *o = read_object(path);
         int r = o ? drain_status_from_json(o, ret) : -ENOENT;
@@ -311,7 +311,7 @@ static enum hook_outcome find_hook_outcome(bool has_begun)
 /* systemd has continued with the stop, whatever the hook was waiting for. */
 static json_t *record_dead_hook(const char *message)
 {
-        cleanup_with(freep) struct drain_status *s = calloc(1, sizeof(*s));
+        cleanup_with(freep) struct stop_status *s = calloc(1, sizeof(*s));
         cleanup_with(json_decrefp) json_t *o = NULL;
 
         if (!s)

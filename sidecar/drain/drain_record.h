@@ -13,16 +13,16 @@ struct drain_record {        /* embed; zeroed */
 };
 
 /* Report what changed since @from. Call on every change; progress is reported at most every 5 s. */
-void drain_record_change(struct drain_record *r, const struct drain_status *s, enum drain_phase from);
+void drain_record_change(struct drain_record *r, const struct stop_status *s, enum drain_phase from);
 
 /* A stop hook begins to wait. If it dies, drain_record_exit() then records an unprotected stop. -errno. */
 int drain_record_begin(const char *path) must_check;
 /* Write @s to @path, replacing it atomically; the unit's INVOCATION_ID goes with it. -errno. */
-int drain_record_write(const char *path, const struct drain_status *s) must_check;
+int drain_record_write(const char *path, const struct stop_status *s) must_check;
 /* The same for the result of drain_status_to_json(), which it changes. */
 int drain_record_write_json(const char *path, json_t *status) must_check;
 /* What drain_record_write() wrote. -ENOENT, -EBADMSG. */
-int drain_record_read(const char *path, struct drain_status *ret) must_check;
+int drain_record_read(const char *path, struct stop_status *ret) must_check;
 /* For a stop whose hook could not begin a drain: verdict "none", @why, and unprotected. -errno. */
 int drain_record_none(const char *path, const char *why) must_check;
 /* When the recorded stop ended by the wall clock, if it was unprotected; otherwise 0. */

@@ -26,7 +26,7 @@ struct drain_run {
         const struct sidecar_config *config;
         struct querier *client;
         struct forecaster *forecaster;
-        struct drain core;
+        struct stop_machine core;
         struct query *controller_call, *broker_call, *refresh_call;
         int64_t refresh_ms; /* when the cluster was asked last */
 
@@ -40,7 +40,7 @@ struct drain_run {
         int64_t started_real_ms, ended_real_ms;
         int64_t before_ms; /* how long it had gone on when this process took it up */
         struct wait_override override;
-        struct drain_status status;
+        struct stop_status status;
         char broker_message[256]; /* why the broker itself does not answer */
         struct activity activity; /* of the main process */
 
@@ -170,7 +170,7 @@ static bool perform(struct drain_run *run, const struct drain_effects *fx, struc
 
 static void note_end(struct drain_run *run, enum drain_phase from)
 {
-        const struct drain *d = &run->core;
+        const struct stop_machine *d = &run->core;
         /* Redpanda has no place for a declaration. */
         bool is_recorded = d->ruling.gap != GAP_NO_SLOT && run->config->broker_kind != BROKER_REDPANDA;
 
@@ -575,7 +575,7 @@ static void begin(struct drain_run *run, const struct stop_request *request, boo
 {
         const struct stop_settings settings = sidecar_config_settings(run->config);
 
-        run->status = (struct drain_status){.controller = -1, .before_stop = request->before_stop};
+        run->status = (struct stop_status){.controller = -1, .before_stop = request->before_stop};
         run->has_cause = false;
         (void)activity_has_paused(&run->activity, request->main_pid); /* the first reading */
         run->survey = host_survey_free(run->survey);
@@ -669,11 +669,11 @@ void drain_run_set_broker(struct drain_run *run, int32_t broker)
 
 /* --- the snapshot --- */
 
-const struct drain_status *drain_run_status(struct drain_run *run)
+const struct stop_status *drain_run_status(struct drain_run *run)
 {
-        const struct drain *d = &run->core;
+        const struct stop_machine *d = &run->core;
         int64_t now_ms = clock_mono_ms();
-        struct drain_status *s = &run->status;
+        struct stop_status *s = &run->status;
 
         memcpy(s->drain_id, run->core.request.drain_id, sizeof(s->drain_id));
         memcpy(s->reason, run->core.request.reason, sizeof(s->reason));
@@ -752,7 +752,7 @@ int drain_run_new(struct loop *loop, const struct sidecar_config *config, drain_
         if (r < 0)
                 return r;
 
-        drain_init(&run->core, &params, run->client->endpoints.n);
+        stop_machine_init(&run->core, &params, run->client->endpoints.n);
         r = loop_add_timer(loop, on_timer, run, &run->timer);
         if (r == 0)
                 r = forecaster_new(loop, config, NULL, NULL, &run->forecaster);

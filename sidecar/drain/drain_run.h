@@ -50,6 +50,6 @@ int drain_run_send(struct drain_run *run, enum driver_op op, query_fn fn, void *
 void drain_run_refresh(struct drain_run *run);
 
 /* As of now; valid until the next call on the run. */
-const struct drain_status *drain_run_status(struct drain_run *run);
+const struct stop_status *drain_run_status(struct drain_run *run);
 /* Base URL of the broker itself, as far as known. */
 const char *drain_run_broker_base(const struct drain_run *run);

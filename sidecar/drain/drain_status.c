@@ -34,7 +34,8 @@ int parse_time_utc(const char *text, int64_t *ret_ms)
         return 0;
 }
 
-void drain_status_add_exit(struct drain_status *s, const struct drain *d, const char *failure, int64_t now_ms)
+void drain_status_add_exit(struct stop_status *s, const struct stop_machine *d, const char *failure,
+                           int64_t now_ms)
 {
         s->exit = drain_exit(d);
         s->closed_exit.text[0] = '\0';
@@ -51,14 +52,14 @@ static json_t *count_to_json(int64_t n)
         return n == DRAIN_UNKNOWN ? json_null() : json_integer(n);
 }
 
-static int64_t records_at_risk(const struct drain_status *s)
+static int64_t records_at_risk(const struct stop_status *s)
 {
         if (s->forced.reported)
                 return s->forced.records_at_risk;
         return s->unreplicated.is_limit ? s->unreplicated.n : DRAIN_UNKNOWN;
 }
 
-static json_t *blocked_to_json(const struct drain_status *s)
+static json_t *blocked_to_json(const struct stop_status *s)
 {
         json_t *list = json_array();
 
@@ -94,7 +95,7 @@ static int set(json_t *o, const char *key, json_t *v)
         return json_object_set_new(o, key, v) < 0 ? -ENOMEM : 0;
 }
 
-static int fill_json(const struct drain_status *s, json_t *o)
+static int fill_json(const struct stop_status *s, json_t *o)
 {
         const char *verdict = drain_phase_is_ended(s->state) ? drain_phase_name(s->state) : NULL;
         const char *unprotected = drain_status_unprotected(s);
@@ -145,7 +146,7 @@ static int fill_json(const struct drain_status *s, json_t *o)
         return bad;
 }
 
-json_t *drain_status_to_json(const struct drain_status *s)
+json_t *drain_status_to_json(const struct stop_status *s)
 {
         json_t *o = json_object();
 
@@ -195,7 +196,7 @@ static const char *read_text(const json_t *o, const char *key, bool *bad)
         return json_get_text(o, key);
 }
 
-static int read_members(const json_t *o, struct drain_status *s)
+static int read_members(const json_t *o, struct stop_status *s)
 {
         const json_t *list = json_object_get(o, "blocked"), *epoch = json_object_get(o, "epoch");
         bool bad = !json_is_array(list) || !(json_is_integer(epoch) || json_is_null(epoch));
@@ -226,12 +227,12 @@ static int read_members(const json_t *o, struct drain_status *s)
         return bad ? -EBADMSG : 0;
 }
 
-int drain_status_from_json(const json_t *o, struct drain_status *ret)
+int drain_status_from_json(const json_t *o, struct stop_status *ret)
 {
         const char *state = json_string_value(json_object_get(o, "state"));
         const char *why = json_string_value(json_object_get(o, "why"));
 
-        *ret = (struct drain_status){.why = DRAIN_WHY_NONE};
+        *ret = (struct stop_status){.why = DRAIN_WHY_NONE};
         if (!state || !why || drain_phase_parse(state, &ret->state) < 0)
                 return -EBADMSG;
         for (int w = 0; w < N_DRAIN_WHYS; w++)
@@ -288,7 +289,7 @@ static void add(struct line *l, const char *fmt, ...)
 }
 
 /* Who only looks at a drain does not know its deadline. */
-static void add_deadline(struct line *l, const struct drain_status *s)
+static void add_deadline(struct line *l, const struct stop_status *s)
 {
         if (s->deadline_in_ms > 0 && !s->is_held)
                 add(l, " (deadline in %" PRId64 " s)", s->deadline_in_ms / 1000);
@@ -311,7 +312,7 @@ static void add_holder(struct line *l, const struct slot_info *s)
             since + 11, until + 11);
 }
 
-static void add_waiting(struct line *l, const struct drain_status *s)
+static void add_waiting(struct line *l, const struct stop_status *s)
 {
         if (s->ruling.cause == CAUSE_SHUTDOWN_SPREADS) {
                 add(l, "Waiting a few seconds: %s", stop_cause_text(s->ruling.cause));
@@ -332,7 +333,7 @@ static void add_waiting(struct line *l, const struct drain_status *s)
 }
 
 /* D4: what is waited for, the first by name (R52). */
-static void add_unsafe(struct line *l, const struct drain_status *s)
+static void add_unsafe(struct line *l, const struct stop_status *s)
 {
         bool is_explained = s->message[0] || s->blocked_total > 0;
         const char *message = is_explained ? s->message : stop_cause_text(s->ruling.cause) ?: "";
@@ -351,7 +352,7 @@ static void add_unsafe(struct line *l, const struct drain_status *s)
                     s->blocked[0].reason);
 }
 
-static void add_forecast(struct line *l, const struct drain_status *s, const char *before)
+static void add_forecast(struct line *l, const struct stop_status *s, const char *before)
 {
         char text[FORECAST_TEXT_SIZE], time[32];
 
@@ -365,7 +366,7 @@ static void add_forecast(struct line *l, const struct drain_status *s, const cha
                     s->terms.progress_extends ? " unless something ahead of it makes progress" : "");
 }
 
-static void add_way_out(struct line *l, const struct drain_status *s)
+static void add_way_out(struct line *l, const struct stop_status *s)
 {
         static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._@+-";
         const char *path = s->config_path ?: "";
@@ -378,7 +379,7 @@ static void add_way_out(struct line *l, const struct drain_status *s)
                 add(l, " --config '%s'", strchr(path, '\'') ? "FILE" : path);
 }
 
-static void add_outlook(struct line *l, const struct drain_status *s)
+static void add_outlook(struct line *l, const struct stop_status *s)
 {
         const struct queue_report report = forecast_temper_queue(&s->forecast, s->queue);
         char queue[FORECAST_TEXT_SIZE];
@@ -395,13 +396,13 @@ static void add_outlook(struct line *l, const struct drain_status *s)
 }
 
 /* Does something keep it from ending? What is led with one replica does only if it is waited for (L4). */
-static bool names_blocked(const struct drain_status *s)
+static bool names_blocked(const struct stop_status *s)
 {
         return s->n_blocked > 0 && s->state != DRAIN_CLEARED &&
                (s->remaining > 0 || s->why == DRAIN_WHY_SINGLE);
 }
 
-static void add_progress(struct line *l, const struct drain_status *s)
+static void add_progress(struct line *l, const struct stop_status *s)
 {
         /* Neither a cause nor the terms of the wait are known before the first response. */
         if (s->state == DRAIN_REQUESTING && s->failures == 0 && s->remaining == DRAIN_UNKNOWN) {
@@ -431,7 +432,7 @@ static void add_progress(struct line *l, const struct drain_status *s)
                     s->blocked[0].reason);
 }
 
-static void add_records_at_risk(struct line *l, const struct drain_status *s)
+static void add_records_at_risk(struct line *l, const struct stop_status *s)
 {
         if (s->forced.count > 0)
                 add(l, "; %" PRId64 " forced, records at risk: ", s->forced.count);
@@ -445,7 +446,7 @@ static void add_records_at_risk(struct line *l, const struct drain_status *s)
                 add(l, "%" PRId64, records_at_risk(s));
 }
 
-static void add_verdict(struct line *l, const struct drain_status *s)
+static void add_verdict(struct line *l, const struct stop_status *s)
 {
         switch (s->state) {
         case DRAIN_DRAINED:
@@ -509,7 +510,7 @@ static void add_verdict(struct line *l, const struct drain_status *s)
                     s->blocked[0].reason);
 }
 
-void drain_status_line(const struct drain_status *s, char *out, size_t size)
+void drain_status_line(const struct stop_status *s, char *out, size_t size)
 {
         struct line l = {.text = out, .size = size};
 
@@ -535,7 +536,7 @@ void drain_status_line(const struct drain_status *s, char *out, size_t size)
                         *c = ' ';
 }
 
-bool drain_status_stop_waits(const struct drain_status *s)
+bool drain_status_stop_waits(const struct stop_status *s)
 {
         bool is_delayed = drain_phase_is_waiting(s->state) || s->failures > 0 || s->is_held;
         /* That wait ends within seconds. */
@@ -544,7 +545,7 @@ bool drain_status_stop_waits(const struct drain_status *s)
         return s->local_stop && drain_phase_is_active(s->state) && is_delayed && !joins_shutdown;
 }
 
-void drain_status_notice(const struct drain_status *s, char *out, size_t size)
+void drain_status_notice(const struct stop_status *s, char *out, size_t size)
 {
         struct line l = {.text = out, .size = size};
         char status[DRAIN_LINE_SIZE];
@@ -562,7 +563,7 @@ void drain_status_notice(const struct drain_status *s, char *out, size_t size)
         }
 }
 
-void drain_status_live_line(const struct drain_status *s, char *out, size_t size)
+void drain_status_live_line(const struct stop_status *s, char *out, size_t size)
 {
         char bar[24];
 
@@ -574,7 +575,7 @@ void drain_status_live_line(const struct drain_status *s, char *out, size_t size
                 drain_status_line(s, out, size);
 }
 
-int drain_status_print_blocked(const struct drain_status *s, struct buf *out)
+int drain_status_print_blocked(const struct stop_status *s, struct buf *out)
 {
         int r = 0;
 
@@ -586,7 +587,7 @@ int drain_status_print_blocked(const struct drain_status *s, struct buf *out)
         return r;
 }
 
-bool drain_status_affects_topics(const struct drain_status *s)
+bool drain_status_affects_topics(const struct stop_status *s)
 {
         if (s->why == DRAIN_WHY_UNDONE || s->state == DRAIN_STALE || s->state == DRAIN_LOST)
                 return false;

@@ -19,7 +19,7 @@
 
 #define DRAIN_LINE_SIZE 1536
 
-struct drain_status {
+struct stop_status {
         char drain_id[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX], requested_by[DRAIN_TEXT_MAX];
         char message[768]; /* present trouble, or why the verdict is what it is; "" when all is well */
         int32_t broker, controller; /* -1: not known */
@@ -46,7 +46,7 @@ struct drain_status {
         size_t n_blocked;
         struct blocked_partition blocked[BLOCKED_MAX];
         struct affected_topics affected;
-        struct forced_moves forced;
+        struct forced_report forced;
         struct stop_proof proof;
         struct record_count unreplicated; /* Kafka: records that no successor of the broker has yet */
         enum wait_exit exit;              /* by which the drain has ended */
@@ -57,46 +57,46 @@ struct drain_status {
 
 /* Keeps what a driver has reported, unless the state machine does. @details may be NULL without a response.
  */
-void drain_status_note_reply(struct drain_status *s, const struct drain_reply *r,
+void drain_status_note_reply(struct stop_status *s, const struct drain_reply *r,
                              const struct drain_details *details, enum single_replica_policy single);
 /* Sets `exit` and `closed_exit` from @d. @failure: why the last request to the node itself has failed. */
-void drain_status_add_exit(struct drain_status *s, const struct drain *d, const char *failure,
+void drain_status_add_exit(struct stop_status *s, const struct stop_machine *d, const char *failure,
                            int64_t now_ms);
 
 /* Sets `message` from @d. @has_cause: it holds the cluster's explanation, which stays while that applies. */
-void drain_status_explain(struct drain_status *s, const struct drain *d, bool has_cause,
+void drain_status_explain(struct stop_status *s, const struct stop_machine *d, bool has_cause,
                           const char *broker_message);
 /* Completes `forced` with what the proof shows or fails to show. It can be repeated. */
-void drain_status_count_risk(struct drain_status *s);
+void drain_status_count_risk(struct stop_status *s);
 
 /* NULL on out of memory. */
-json_t *drain_status_to_json(const struct drain_status *s);
+json_t *drain_status_to_json(const struct stop_status *s);
 /* -EBADMSG when it is not such an object. */
-int drain_status_from_json(const json_t *o, struct drain_status *ret) must_check;
+int drain_status_from_json(const json_t *o, struct stop_status *ret) must_check;
 
 /* "Draining: 12 leader partitions remain (deadline in 1498 s), 40.0/s; [orders,3] no_other_in_sync_replica".
  * Always one line of at most @size - 1 bytes. */
-void drain_status_line(const struct drain_status *s, char *out, size_t size);
+void drain_status_line(const struct stop_status *s, char *out, size_t size);
 /* Whether the wait can outlast any deadline. */
-static inline bool drain_status_is_open(const struct drain_status *s)
+static inline bool drain_status_is_open(const struct stop_status *s)
 {
         return s->is_held || stop_terms_are_open(&s->terms);
 }
 /* Whether a service's stop waits for a cause that the line names. */
-bool drain_status_stop_waits(const struct drain_status *s);
+bool drain_status_stop_waits(const struct stop_status *s);
 /* What the operator who ran systemctl needs to know about such a stop. */
-void drain_status_notice(const struct drain_status *s, char *out, size_t size);
+void drain_status_notice(const struct stop_status *s, char *out, size_t size);
 /* The line for a terminal: a progress bar and the forecast, if there is one. */
-void drain_status_live_line(const struct drain_status *s, char *out, size_t size);
+void drain_status_live_line(const struct stop_status *s, char *out, size_t size);
 /* The partitions that cannot move, a line each, with the reason; nothing when there are none. -ENOMEM. */
-int drain_status_print_blocked(const struct drain_status *s, struct buf *out) must_check;
+int drain_status_print_blocked(const struct stop_status *s, struct buf *out) must_check;
 /* Does @s describe a stop that makes topics unavailable or unwritable? */
-bool drain_status_affects_topics(const struct drain_status *s);
+bool drain_status_affects_topics(const struct stop_status *s);
 /* What is known of a stop after this drain, and its outcome. */
-struct stop_evidence drain_status_evidence(const struct drain_status *s);
-struct stop_outcome drain_status_outcome(const struct drain_status *s);
+struct stop_evidence drain_status_evidence(const struct stop_status *s);
+struct stop_outcome drain_status_outcome(const struct stop_status *s);
 /* Why the stop that follows the drain lacks protection. NULL if it does not, or if no stop follows. */
-const char *drain_status_unprotected(const struct drain_status *s);
+const char *drain_status_unprotected(const struct stop_status *s);
 /* "2026-11-29T23:06:10.614Z" */
 void format_time_utc(int64_t real_ms, char out[32]);
 int parse_time_utc(const char *text, int64_t *ret_ms) must_check; /* the reverse; -EBADMSG */

@@ -28,7 +28,7 @@ void notify_extend(void)
         (void)sd_notifyf(0, "EXTEND_TIMEOUT_USEC=%" PRId64, (int64_t)NOTIFY_EXTEND_MS * 1000);
 }
 
-static void notify_drain_after(const char *note, const struct drain_status *s)
+static void notify_drain_after(const char *note, const struct stop_status *s)
 {
         char line[DRAIN_LINE_SIZE];
 
@@ -39,12 +39,12 @@ static void notify_drain_after(const char *note, const struct drain_status *s)
                 notify_extend();
 }
 
-void notify_drain(const struct drain_status *s)
+void notify_drain(const struct stop_status *s)
 {
         notify_drain_after("", s);
 }
 
-void notify_cancelled_stop(const struct drain_status *s, const char *unit)
+void notify_cancelled_stop(const struct stop_status *s, const char *unit)
 {
         char note[512];
 

@@ -14,9 +14,9 @@
 void notify_ready(const char *status);
 void notify_status(const char *status);
 /* STATUS= and, while the drain may go on, EXTEND_TIMEOUT_USEC=. */
-void notify_drain(const struct drain_status *s);
+void notify_drain(const struct stop_status *s);
 /* The same for a stop of @unit that `systemctl cancel` has left without a job. */
-void notify_cancelled_stop(const struct drain_status *s, const char *unit);
+void notify_cancelled_stop(const struct stop_status *s, const char *unit);
 void notify_extend(void);
 /* Wait (at most a second) until systemd has read what was sent: a short-lived process must not be gone
  * before. */

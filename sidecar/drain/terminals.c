@@ -21,7 +21,7 @@ static bool may_be_attended(void)
         return found || !has_records;
 }
 
-void terminals_announce_wait(const struct drain_status *s)
+void terminals_announce_wait(const struct stop_status *s)
 {
         char text[DRAIN_LINE_SIZE + 512];
 

@@ -5,4 +5,4 @@
 
 /* Logs the event `stop-waits`. If a user is logged in, it has the priority that journald forwards to all
  * terminals. Does nothing without journald. Main thread. */
-void terminals_announce_wait(const struct drain_status *s);
+void terminals_announce_wait(const struct stop_status *s);

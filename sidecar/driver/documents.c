@@ -502,16 +502,16 @@ int slot_from_json(const json_t *o, struct slot_info *ret)
         return ret->held || json_is_null(slot) ? 0 : -EBADMSG;
 }
 
-int forced_moves_from_json(const json_t *o, struct forced_moves *ret)
+int forced_moves_from_json(const json_t *o, struct forced_report *ret)
 {
         struct reader r = {0};
-        struct forced_moves f = {.reported = true};
+        struct forced_report f = {.reported = true};
 
         f.count = number(&r, o, "forced_moves", INT64_MAX);
         f.records_at_risk = number(&r, o, "records_at_risk", INT64_MAX);
         if (r.bad)
                 return -EBADMSG;
-        *ret = f.count == DOC_UNKNOWN ? (struct forced_moves){0} : f;
+        *ret = f.count == DOC_UNKNOWN ? (struct forced_report){0} : f;
         return 0;
 }
 

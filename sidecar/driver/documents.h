@@ -210,6 +210,6 @@ void document_done(struct document *d);
 /* The members that a sidecar's status shares with a drain: `slot`, and `forced_moves` with `records_at_risk`.
  * -EBADMSG. */
 int slot_from_json(const json_t *o, struct slot_info *ret) must_check;
-int forced_moves_from_json(const json_t *o, struct forced_moves *ret) must_check;
+int forced_moves_from_json(const json_t *o, struct forced_report *ret) must_check;
 /* The same for `unreplicated_records`. */
 struct record_count unreplicated_from_json(const json_t *o);

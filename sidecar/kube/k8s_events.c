@@ -80,7 +80,7 @@ void k8s_events_post(struct k8s_events *e, const char *reason, const char *type,
                 note_failure(e, strerrordesc_np(-r), 0);
 }
 
-static void tell(struct k8s_events *e, const struct kind *k, const struct drain_status *s)
+static void tell(struct k8s_events *e, const struct kind *k, const struct stop_status *s)
 {
         const char *unprotected = drain_status_unprotected(s);
         char line[512], text[1024], message[sizeof(text)];
@@ -94,7 +94,7 @@ static void tell(struct k8s_events *e, const struct kind *k, const struct drain_
 
 /* --- what is told --- */
 
-void k8s_events_change(struct k8s_events *e, const struct drain_status *s, enum drain_phase from)
+void k8s_events_change(struct k8s_events *e, const struct stop_status *s, enum drain_phase from)
 {
         int64_t now_ms = clock_mono_ms();
 

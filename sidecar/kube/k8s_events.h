@@ -15,7 +15,7 @@ int k8s_events_new(struct loop *loop, const struct sidecar_config *config, struc
 struct k8s_events *k8s_events_free(struct k8s_events *e);
 DEFINE_FREEP(struct k8s_events, k8s_events_free)
 /* Call on every change and now and then in between; progress is told every half minute. */
-void k8s_events_change(struct k8s_events *e, const struct drain_status *s, enum drain_phase from);
+void k8s_events_change(struct k8s_events *e, const struct stop_status *s, enum drain_phase from);
 /* Any other event of the pod. @type is "Normal" or "Warning". */
 void k8s_events_post(struct k8s_events *e, const char *reason, const char *type, const char *message);
 bool k8s_events_pending(const struct k8s_events *e); /* told, and not yet answered */

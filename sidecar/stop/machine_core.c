@@ -9,7 +9,7 @@
 #define QUEUE_FRONT      8    /* waiters that poll at the full rate */
 #define FAR_BACK_POLL_MS 2000 /* added for the others, which must still notice a cluster shutdown */
 
-void drain_check(const struct drain *d)
+void drain_check(const struct stop_machine *d)
 {
         assert(d->state < N_DRAIN_PHASES && d->why < N_DRAIN_WHYS);
         assert(d->n_endpoints >= 0 && d->tried <= d->n_endpoints);
@@ -30,13 +30,13 @@ void drain_check(const struct drain *d)
 }
 
 /* The one place that changes the state. */
-static void set_state(struct drain *d, enum drain_phase to)
+static void set_state(struct stop_machine *d, enum drain_phase to)
 {
         assert(drain_phase_may_follow(d->state, to));
         d->state = to;
 }
 
-static void drop_calls(struct drain *d, struct drain_effects *fx)
+static void drop_calls(struct stop_machine *d, struct drain_effects *fx)
 {
         fx->cancel_calls = true;
         fx->call = DRAIN_CALL_NONE;
@@ -45,9 +45,9 @@ static void drop_calls(struct drain *d, struct drain_effects *fx)
         d->broker_asked = false;
 }
 
-static void start_undo(struct drain *d, enum drain_why why, int64_t now_ms, struct drain_effects *fx);
+static void start_undo(struct stop_machine *d, enum drain_why why, int64_t now_ms, struct drain_effects *fx);
 
-static void end(struct drain *d, enum drain_phase verdict, enum drain_why why, int64_t now_ms,
+static void end(struct stop_machine *d, enum drain_phase verdict, enum drain_why why, int64_t now_ms,
                 struct drain_effects *fx)
 {
         /* An undo would end another host's drain, or call a cluster shutdown off. */
@@ -72,31 +72,31 @@ static void end(struct drain *d, enum drain_phase verdict, enum drain_why why, i
         set_state(d, verdict);
 }
 
-static void start_call(struct drain *d, enum drain_call call, struct drain_effects *fx)
+static void start_call(struct stop_machine *d, enum drain_call call, struct drain_effects *fx)
 {
         d->call = fx->call = call;
         d->next_ms = DRAIN_NEVER;
 }
 
-static void ask_broker(struct drain *d, struct drain_effects *fx)
+static void ask_broker(struct stop_machine *d, struct drain_effects *fx)
 {
         d->broker_asked = fx->ask_broker = true;
         d->round_leaders = DRAIN_UNKNOWN;
         d->next_ms = DRAIN_NEVER;
 }
 
-static bool waits(const struct drain *d)
+static bool waits(const struct stop_machine *d)
 {
         return drain_phase_is_waiting(d->state);
 }
 
-static enum drain_call first_call(const struct drain *d)
+static enum drain_call first_call(const struct stop_machine *d)
 {
         return wait_looks_first(d) ? DRAIN_CALL_LOOK : DRAIN_CALL_PUT;
 }
 
 /* A round asks the controller and the broker once each; it is over when both have answered or failed. */
-static void start_round(struct drain *d, struct drain_effects *fx)
+static void start_round(struct stop_machine *d, struct drain_effects *fx)
 {
         enum drain_call call = DRAIN_CALL_GET;
 
@@ -122,7 +122,7 @@ static void start_round(struct drain *d, struct drain_effects *fx)
         ask_broker(d, fx);
 }
 
-static void start_undo(struct drain *d, enum drain_why why, int64_t now_ms, struct drain_effects *fx)
+static void start_undo(struct stop_machine *d, enum drain_why why, int64_t now_ms, struct drain_effects *fx)
 {
         drop_calls(d, fx);
         if (d->started_ms == 0 || drain_phase_is_ended(d->state))
@@ -136,7 +136,7 @@ static void start_undo(struct drain *d, enum drain_why why, int64_t now_ms, stru
 }
 
 /* What is wrong at present. An undo keeps the reason it was begun for. */
-static void set_trouble(struct drain *d, enum drain_why why)
+static void set_trouble(struct stop_machine *d, enum drain_why why)
 {
         if (d->state != DRAIN_UNDOING)
                 d->why = why;
@@ -144,7 +144,7 @@ static void set_trouble(struct drain *d, enum drain_why why)
 
 /* When ZooKeeper is known to be what is missing, the cluster does have a controller or would have
  * one: the honest verdict is that the drain is incomplete. */
-static void give_up_without_controller(struct drain *d, int64_t now_ms, struct drain_effects *fx)
+static void give_up_without_controller(struct stop_machine *d, int64_t now_ms, struct drain_effects *fx)
 {
         if (d->is_misplaced)
                 end(d, DRAIN_INCOMPLETE, DRAIN_WHY_WRONG_HOST, now_ms, fx);
@@ -157,7 +157,7 @@ static void give_up_without_controller(struct drain *d, int64_t now_ms, struct d
 }
 
 /* What the deadline ended: a wait for somebody else, who then is the reason, or the drain itself. */
-static enum drain_why why_too_late(const struct drain *d)
+static enum drain_why why_too_late(const struct stop_machine *d)
 {
         if (waits(d) || d->why == DRAIN_WHY_REFUSED)
                 return d->why;
@@ -165,7 +165,7 @@ static enum drain_why why_too_late(const struct drain *d)
 }
 
 /* Whether the deadline has expired for want of a controller. */
-static bool lacks_contact(const struct drain *d, int64_t now_ms)
+static bool lacks_contact(const struct stop_machine *d, int64_t now_ms)
 {
         bool was_never_reached = d->contact_ms == d->started_ms && d->remaining == DRAIN_UNKNOWN;
         bool is_silent = (d->failures > 0 || d->zookeeper_down) && d->why != DRAIN_WHY_REFUSED &&
@@ -175,7 +175,7 @@ static bool lacks_contact(const struct drain *d, int64_t now_ms)
 }
 
 /* Every budget, on every event. */
-static void check_budgets(struct drain *d, int64_t now_ms, struct drain_effects *fx)
+static void check_budgets(struct stop_machine *d, int64_t now_ms, struct drain_effects *fx)
 {
         enum wait_end expired = wait_judge(d, now_ms);
 
@@ -190,7 +190,7 @@ static void check_budgets(struct drain *d, int64_t now_ms, struct drain_effects 
 }
 
 /* Decorrelated jitter: uniform between the minimum and three times the last sleep, below a ceiling. */
-static int64_t next_backoff(const struct drain *d, uint32_t random)
+static int64_t next_backoff(const struct stop_machine *d, uint32_t random)
 {
         int64_t base = d->params.backoff_min_ms;
         int64_t last = d->backoff_ms > 0 ? d->backoff_ms : base;
@@ -202,7 +202,8 @@ static int64_t next_backoff(const struct drain *d, uint32_t random)
 }
 
 /* The next endpoint at once; a sleep (finish_round()) only when all have been tried. */
-static void retry_elsewhere(struct drain *d, enum drain_call call, uint32_t random, struct drain_effects *fx)
+static void retry_elsewhere(struct stop_machine *d, enum drain_call call, uint32_t random,
+                            struct drain_effects *fx)
 {
         d->failures++;
         d->tried++;
@@ -218,7 +219,7 @@ static void retry_elsewhere(struct drain *d, enum drain_call call, uint32_t rand
 
 /* A controller without ZooKeeper counts from memory: not evidence. One that is still at work on the ISRs
  * is given some time, so that producers do not wait for a follower that is about to exit. */
-static bool both_views_are_zero(const struct drain *d, int64_t now_ms)
+static bool both_views_are_zero(const struct stop_machine *d, int64_t now_ms)
 {
         bool settled = d->zero_ms == DRAIN_NEVER || now_ms - d->zero_ms >= d->params.settle_ms;
         bool safe = !d->is_needed || drain_must_force(d, now_ms);
@@ -228,7 +229,7 @@ static bool both_views_are_zero(const struct drain *d, int64_t now_ms)
 
 /* The controller's 0 without the broker's own: never "drained", but not waited for until the deadline either.
  */
-static void compare_views(struct drain *d, int64_t now_ms)
+static void compare_views(struct stop_machine *d, int64_t now_ms)
 {
         if (d->round_remaining == DRAIN_UNKNOWN)
                 return;
@@ -244,7 +245,8 @@ static void compare_views(struct drain *d, int64_t now_ms)
 }
 
 /* Moving the leaders in a hurry does not make the stop safe, so that is no success. */
-static void succeed(struct drain *d, enum drain_phase verdict, int64_t now_ms, struct drain_effects *fx)
+static void succeed(struct stop_machine *d, enum drain_phase verdict, int64_t now_ms,
+                    struct drain_effects *fx)
 {
         bool ran_out_of_time = d->hurried && !stop_is_overruled(&d->request);
 
@@ -255,7 +257,7 @@ static void succeed(struct drain *d, enum drain_phase verdict, int64_t now_ms, s
                 end(d, verdict, DRAIN_WHY_NONE, now_ms, fx);
 }
 
-static void judge_round(struct drain *d, int64_t now_ms, struct drain_effects *fx)
+static void judge_round(struct stop_machine *d, int64_t now_ms, struct drain_effects *fx)
 {
         compare_views(d, now_ms);
         if (wait_withholds_verdict(d))
@@ -273,7 +275,7 @@ static void judge_round(struct drain *d, int64_t now_ms, struct drain_effects *f
         }
 }
 
-static int64_t pause_after_round(struct drain *d, uint32_t random)
+static int64_t pause_after_round(struct stop_machine *d, uint32_t random)
 {
         if (d->failures > 0)
                 return d->backoff_ms;
@@ -288,7 +290,7 @@ static int64_t pause_after_round(struct drain *d, uint32_t random)
 }
 
 /* Called when nothing is in flight and nothing is due. */
-static void finish_round(struct drain *d, const struct drain_event *ev, int64_t now_ms,
+static void finish_round(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
                          struct drain_effects *fx)
 {
         if (d->state == DRAIN_REQUESTING && d->failures == 0) {
@@ -302,7 +304,7 @@ static void finish_round(struct drain *d, const struct drain_event *ev, int64_t 
                 d->next_ms = now_ms + pause_after_round(d, ev->random);
 }
 
-static void note_counts(struct drain *d, const struct drain_event *ev, int64_t now_ms)
+static void note_counts(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms)
 {
         int32_t remaining = ev->reply.remaining;
 
@@ -334,7 +336,7 @@ static void note_counts(struct drain *d, const struct drain_event *ev, int64_t n
 }
 
 /* A controller answered. It counts as contact only with a quorum behind it. */
-static void note_contact(struct drain *d, const struct drain_event *ev, int64_t now_ms)
+static void note_contact(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms)
 {
         if (ev->endpoint >= 0 && ev->endpoint < d->n_endpoints)
                 d->endpoint = ev->endpoint;
@@ -349,7 +351,7 @@ static void note_contact(struct drain *d, const struct drain_event *ev, int64_t 
 }
 
 /* A new controller does not know the drain of the one before it: ask again, with the same drain id. */
-static void request_again(struct drain *d, enum drain_call answered, uint32_t random,
+static void request_again(struct stop_machine *d, enum drain_call answered, uint32_t random,
                           struct drain_effects *fx)
 {
         if (d->state != DRAIN_REQUESTING)
@@ -361,7 +363,7 @@ static void request_again(struct drain *d, enum drain_call answered, uint32_t ra
 }
 
 /* The controller that accepted the drain knows of none any more: somebody undid it. */
-static bool was_cancelled(const struct drain *d, enum drain_call call, const struct drain_event *ev)
+static bool was_cancelled(const struct stop_machine *d, enum drain_call call, const struct drain_event *ev)
 {
         if (call != DRAIN_CALL_GET)
                 return false;
@@ -373,7 +375,8 @@ static bool was_cancelled(const struct drain *d, enum drain_call call, const str
 
 /* A broker epoch also ends when the ZooKeeper session expires. The process then registers again and still has
  * to be drained, so as long as it responds, its own response decides (on_broker_epoch()). */
-static void on_epoch_over(struct drain *d, enum drain_phase verdict, int64_t now_ms, struct drain_effects *fx)
+static void on_epoch_over(struct stop_machine *d, enum drain_phase verdict, int64_t now_ms,
+                          struct drain_effects *fx)
 {
         /* A paused process may have resumed and registered since it was last queried. */
         bool may_have_resumed = verdict == DRAIN_STALE && d->broker_asked && !d->is_disowned;
@@ -391,7 +394,7 @@ static void on_epoch_over(struct drain *d, enum drain_phase verdict, int64_t now
 
 /* The other replicas of what the broker still leads go down with it, so no successor will appear. Or an
  * operator has forced a stop that was waiting for one. */
-static bool leaders_are_stranded(const struct drain *d, const struct drain_event *ev)
+static bool leaders_are_stranded(const struct stop_machine *d, const struct drain_event *ev)
 {
         bool is_stuck = ev->reply.state == CONTROLLER_INCOMPLETE && ev->reply.remaining > 0;
 
@@ -405,7 +408,8 @@ static bool leaders_are_stranded(const struct drain *d, const struct drain_event
 }
 
 /* Nothing failed; it is somebody else's turn. A fixed deadline goes on meanwhile. */
-static void on_wait(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
+static void on_wait(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
+                    struct drain_effects *fx)
 {
         enum drain_phase to = stop_cause_is_slot(d->ruling.cause) ? DRAIN_WAITING : DRAIN_WAITING_SAFE;
 
@@ -433,7 +437,7 @@ static void on_wait(struct drain *d, const struct drain_event *ev, int64_t now_m
                 start_call(d, DRAIN_CALL_PUT, fx);
 }
 
-static void on_cluster_stop(struct drain *d, int64_t now_ms, struct drain_effects *fx)
+static void on_cluster_stop(struct stop_machine *d, int64_t now_ms, struct drain_effects *fx)
 {
         /* No stop takes its turn now, so no restart is safe. The stop of a single node has no such cause. */
         if (stop_may_withdraw(&d->request) && d->ruling.cause == CAUSE_CLUSTER_SHUTDOWN)
@@ -442,7 +446,8 @@ static void on_cluster_stop(struct drain *d, int64_t now_ms, struct drain_effect
                 end(d, DRAIN_CLUSTER_STOP, DRAIN_WHY_NONE, now_ms, fx);
 }
 
-static void on_look(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
+static void on_look(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
+                    struct drain_effects *fx)
 {
         d->rf1_led = ev->reply.rf1_led;
         d->ruling = wait_own_ruling(d);
@@ -453,7 +458,7 @@ static void on_look(struct drain *d, const struct drain_event *ev, int64_t now_m
 }
 
 /* The drain that is in progress is the one to wait for, whichever client began it. */
-static void adopt_drain_id(struct drain *d, const struct drain_reply *r)
+static void adopt_drain_id(struct stop_machine *d, const struct drain_reply *r)
 {
         bool exists = r->state != CONTROLLER_NONE && r->state != CONTROLLER_STALE &&
                       r->state != CONTROLLER_CANCELLED;
@@ -462,7 +467,8 @@ static void adopt_drain_id(struct drain *d, const struct drain_reply *r)
                 memcpy(d->request.drain_id, r->drain_id, sizeof(d->request.drain_id));
 }
 
-static void on_answer(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
+static void on_answer(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
+                      struct drain_effects *fx)
 {
         enum controller_drain_state state = ev->reply.state;
         enum drain_call call = d->call;
@@ -499,7 +505,7 @@ static void on_answer(struct drain *d, const struct drain_event *ev, int64_t now
         }
 }
 
-static void on_unknown_broker(struct drain *d, enum drain_call call, uint32_t random, int64_t now_ms,
+static void on_unknown_broker(struct stop_machine *d, enum drain_call call, uint32_t random, int64_t now_ms,
                               struct drain_effects *fx)
 {
         /* This host's broker has yet to report what it leads, and unknown is not zero. */
@@ -520,7 +526,7 @@ static void on_unknown_broker(struct drain *d, enum drain_call call, uint32_t ra
 
 /* A broker has responded, so the budget for a missing controller does not apply. The round ends here, or the
  * error of a broker that is down would hide the reason for the wait. */
-static void await_credentials(struct drain *d, enum drain_call call, uint32_t random, int64_t now_ms,
+static void await_credentials(struct stop_machine *d, enum drain_call call, uint32_t random, int64_t now_ms,
                               struct drain_effects *fx)
 {
         if (waits(d))
@@ -532,7 +538,7 @@ static void await_credentials(struct drain *d, enum drain_call call, uint32_t ra
 }
 
 /* An operator's command fails immediately, so that the operator can correct it. */
-static void on_refused(struct drain *d, enum drain_call call, uint32_t random, int64_t now_ms,
+static void on_refused(struct stop_machine *d, enum drain_call call, uint32_t random, int64_t now_ms,
                        struct drain_effects *fx)
 {
         if (d->state == DRAIN_UNDOING) {
@@ -547,7 +553,7 @@ static void on_refused(struct drain *d, enum drain_call call, uint32_t random, i
         }
 }
 
-static void on_refusal(struct drain *d, const struct drain_event *ev, int64_t now_ms,
+static void on_refusal(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
                        struct drain_effects *fx)
 {
         enum response_kind refusal = ev->reply.kind;
@@ -585,7 +591,7 @@ static void on_refusal(struct drain *d, const struct drain_event *ev, int64_t no
         }
 }
 
-static void on_failure(struct drain *d, const struct drain_event *ev, struct drain_effects *fx)
+static void on_failure(struct stop_machine *d, const struct drain_event *ev, struct drain_effects *fx)
 {
         enum drain_call call = d->call;
 
@@ -594,7 +600,7 @@ static void on_failure(struct drain *d, const struct drain_event *ev, struct dra
         set_trouble(d, d->zookeeper_down ? DRAIN_WHY_ZOOKEEPER : DRAIN_WHY_NO_CONTROLLER);
 }
 
-static void on_broker_epoch(struct drain *d, const struct drain_event *ev, int64_t now_ms,
+static void on_broker_epoch(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
                             struct drain_effects *fx)
 {
         if (d->epoch == DRAIN_UNKNOWN)
@@ -616,7 +622,7 @@ static void on_broker_epoch(struct drain *d, const struct drain_event *ev, int64
 }
 
 /* A node that serves no client protects nothing by waiting, and its restart may be what the cluster needs. */
-static void consider_exit(struct drain *d, int64_t now_ms, struct drain_effects *fx)
+static void consider_exit(struct stop_machine *d, int64_t now_ms, struct drain_effects *fx)
 {
         bool lacks_controller =
                 (d->why == DRAIN_WHY_NO_CONTROLLER && d->failures > 0) || d->why == DRAIN_WHY_ZOOKEEPER;
@@ -633,7 +639,7 @@ static void consider_exit(struct drain *d, int64_t now_ms, struct drain_effects 
         end(d, DRAIN_INCOMPLETE, DRAIN_WHY_BROKER_SILENT, now_ms, fx);
 }
 
-static void on_broker_answer(struct drain *d, const struct drain_event *ev, int64_t now_ms,
+static void on_broker_answer(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
                              struct drain_effects *fx)
 {
         d->broker_asked = d->broker_silent = d->is_misplaced = false;
@@ -651,7 +657,7 @@ static void on_broker_answer(struct drain *d, const struct drain_event *ev, int6
         consider_exit(d, now_ms, fx);
 }
 
-static void on_broker_failure(struct drain *d, const struct drain_event *ev, int64_t now_ms,
+static void on_broker_failure(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
                               struct drain_effects *fx)
 {
         d->broker_asked = false;
@@ -661,7 +667,7 @@ static void on_broker_failure(struct drain *d, const struct drain_event *ev, int
 }
 
 /* The stop cannot be checked until the configuration is corrected. A request would drain the other broker. */
-static void on_wrong_host(struct drain *d, const struct drain_event *ev, int64_t now_ms,
+static void on_wrong_host(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
                           struct drain_effects *fx)
 {
         if (d->state != DRAIN_REQUESTING || !wait_outlasts_misplacement(d)) {
@@ -676,7 +682,7 @@ static void on_wrong_host(struct drain *d, const struct drain_event *ev, int64_t
         d->backoff_ms = next_backoff(d, ev->random);
 }
 
-static void note_ruling(struct drain *d, const struct drain_event *ev, int64_t now_ms)
+static void note_ruling(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms)
 {
         if (d->declined != DRAIN_IDLE)
                 return;
@@ -690,7 +696,8 @@ static void note_ruling(struct drain *d, const struct drain_event *ev, int64_t n
                 wait_note_progress(d, now_ms);
 }
 
-static void on_reply(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
+static void on_reply(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
+                     struct drain_effects *fx)
 {
         assert(ev->reply.kind < N_RESPONSE_KINDS);
         proof_note(&d->proof, &ev->reply.proof, d->remaining);
@@ -703,14 +710,15 @@ static void on_reply(struct drain *d, const struct drain_event *ev, int64_t now_
                 on_refusal(d, ev, now_ms, fx);
 }
 
-static void on_start(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
+static void on_start(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
+                     struct drain_effects *fx)
 {
         const struct drain_params params = d->params;
         const struct stop_request request = d->request;
         enum drain_phase state = d->state;
         int n_endpoints = d->n_endpoints, endpoint = d->endpoint;
 
-        drain_init(d, &params, n_endpoints);
+        stop_machine_init(d, &params, n_endpoints);
         d->request = request;
         d->state = state;
         d->endpoint = endpoint;
@@ -724,7 +732,8 @@ static void on_start(struct drain *d, const struct drain_event *ev, int64_t now_
         ask_broker(d, fx);
 }
 
-static void dispatch(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
+static void dispatch(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
+                     struct drain_effects *fx)
 {
         proof_note(&d->proof, &ev->proof, d->remaining);
         switch (ev->type) {
@@ -762,14 +771,15 @@ static void dispatch(struct drain *d, const struct drain_event *ev, int64_t now_
 }
 
 /* An undo is requested during a withdrawal. Its caller needs to know whether the undo succeeds. */
-static void adopt_withdrawal(struct drain *d, int64_t now_ms)
+static void adopt_withdrawal(struct stop_machine *d, int64_t now_ms)
 {
         d->declined = DRAIN_IDLE;
         d->why = DRAIN_WHY_UNDONE;
         wait_start_undo(d, true, now_ms);
 }
 
-void drain_handle(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *ret)
+void drain_handle(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
+                  struct drain_effects *ret)
 {
         bool active = drain_phase_is_active(d->state);
 
@@ -799,9 +809,9 @@ void drain_handle(struct drain *d, const struct drain_event *ev, int64_t now_ms,
         drain_check(d);
 }
 
-void drain_init(struct drain *d, const struct drain_params *params, int n_endpoints)
+void stop_machine_init(struct stop_machine *d, const struct drain_params *params, int n_endpoints)
 {
-        *d = (struct drain){
+        *d = (struct stop_machine){
                 .request = {.caller = BY_OPERATOR, .terms.at_limit = LIMIT_REPORTS},
                 .params = *params,
                 .state = DRAIN_IDLE,
@@ -819,19 +829,19 @@ void drain_init(struct drain *d, const struct drain_params *params, int n_endpoi
         };
 }
 
-void drain_hurry_undo(struct drain *d, int64_t now_ms)
+void drain_hurry_undo(struct stop_machine *d, int64_t now_ms)
 {
         assert(d->state == DRAIN_UNDOING);
         d->deadline_ms = MIN(d->deadline_ms, now_ms + d->params.undo_ms);
 }
 
-void drain_set_endpoints(struct drain *d, int n_endpoints)
+void drain_set_endpoints(struct stop_machine *d, int n_endpoints)
 {
         assert(n_endpoints >= d->n_endpoints);
         d->n_endpoints = n_endpoints;
 }
 
-void drain_prefer_endpoint(struct drain *d, int endpoint)
+void drain_prefer_endpoint(struct stop_machine *d, int endpoint)
 {
         assert(endpoint >= 0 && endpoint < d->n_endpoints && !drain_phase_is_active(d->state));
         d->endpoint = endpoint;

@@ -147,7 +147,7 @@ struct drain_effects {
         enum drain_phase from; /* the state before the event; differs from drain.state after a change */
 };
 
-struct drain {
+struct stop_machine {
         struct stop_request request; /* with what other callers have added */
         struct drain_params params;
         enum drain_phase state;
@@ -201,17 +201,18 @@ struct drain {
 };
 
 /* An idle drain can already be undone, for which it needs @params. */
-void drain_init(struct drain *d, const struct drain_params *params, int n_endpoints);
+void stop_machine_init(struct stop_machine *d, const struct drain_params *params, int n_endpoints);
 /* Endpoints may be learnt while the drain goes on; the number only grows. */
-void drain_set_endpoints(struct drain *d, int n_endpoints);
+void drain_set_endpoints(struct stop_machine *d, int n_endpoints);
 /* Whom the next drain asks first: the controller, as far as known. Not while one is active. */
-void drain_prefer_endpoint(struct drain *d, int endpoint);
+void drain_prefer_endpoint(struct stop_machine *d, int endpoint);
 /* A drain is asked for while one is being undone: it comes after the undo, which then does not wait for the
  * next controller any more. DRAIN_EV_TICK is due now. */
-void drain_hurry_undo(struct drain *d, int64_t now_ms);
-void drain_handle(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *ret);
+void drain_hurry_undo(struct stop_machine *d, int64_t now_ms);
+void drain_handle(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
+                  struct drain_effects *ret);
 /* Assert every invariant named above. */
-void drain_check(const struct drain *d);
+void drain_check(const struct stop_machine *d);
 
 bool drain_phase_is_active(enum drain_phase s); /* neither idle nor ended */
 bool drain_phase_is_ended(enum drain_phase s);
@@ -226,11 +227,11 @@ int drain_phase_exit_status(enum drain_phase s);
 const char *drain_why_name(enum drain_why w); /* "" for none */
 const char *drain_why_text(enum drain_why w); /* for people */
 /* The exit by which the drain has ended: its own, or that of its ruling. */
-enum wait_exit drain_exit(const struct drain *d);
+enum wait_exit drain_exit(const struct stop_machine *d);
 
-bool drain_is_stalled(const struct drain *d, int64_t now_ms);
+bool drain_is_stalled(const struct stop_machine *d, int64_t now_ms);
 /* May the stop timer be extended? Only while active, the deadline ahead, and a controller with a quorum
  * has answered within its budget. */
-bool drain_may_extend(const struct drain *d, int64_t now_ms);
+bool drain_may_extend(const struct stop_machine *d, int64_t now_ms);
 /* Partitions a second since the drain began, in thousandths; 0 when unknown. */
-int64_t drain_rate_milli(const struct drain *d, int64_t now_ms);
+int64_t drain_rate_milli(const struct stop_machine *d, int64_t now_ms);

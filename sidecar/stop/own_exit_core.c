@@ -1,6 +1,6 @@
 #include "stop/own_exit_core.h"
 
-static struct exit_observation observe_expiry(const struct drain *d)
+static struct exit_observation observe_expiry(const struct stop_machine *d)
 {
         bool is_judged = d->ruling.decision != RULING_NONE;
 
@@ -16,7 +16,7 @@ static struct exit_observation observe_expiry(const struct drain *d)
         };
 }
 
-struct exit_observation own_exit_observe(const struct drain *d)
+struct exit_observation own_exit_observe(const struct stop_machine *d)
 {
         const struct node_probe *p = &d->probe;
         /* A controller that rules on the stop lists the node. Otherwise it would report it as offline. */
@@ -47,21 +47,21 @@ struct exit_observation own_exit_observe(const struct drain *d)
         return (struct exit_observation){0};
 }
 
-static struct exit_terms terms_of(const struct drain *d)
+static struct exit_terms terms_of(const struct stop_machine *d)
 {
         return (struct exit_terms){.budgets = d->params.budgets,
                                    .only_dead = d->params.only_dead,
                                    .restarts = d->request.terms.intent == STOP_INTENT_RESTART};
 }
 
-enum exit_finding own_exit_judge(const struct drain *d, int64_t now_ms)
+enum exit_finding own_exit_judge(const struct stop_machine *d, int64_t now_ms)
 {
         const struct exit_terms terms = terms_of(d);
 
         return exit_judge(&d->watch, &terms, now_ms);
 }
 
-void own_exit_explain(const struct drain *d, int64_t now_ms, struct reason *ret)
+void own_exit_explain(const struct stop_machine *d, int64_t now_ms, struct reason *ret)
 {
         const struct exit_terms terms = terms_of(d);
 

@@ -48,7 +48,7 @@ struct slot_info {
 };
 
 /* Leader changes that did not wait for their successor. Only Stepdown's controller reports them. */
-struct forced_moves {
+struct forced_report {
         bool reported;
         int64_t count;
         int64_t records_at_risk; /* DRAIN_UNKNOWN if an old leader did not say */
@@ -82,7 +82,7 @@ struct drain_reply {
         int64_t first_epoch;           /* of a process that has registered again; otherwise 0 */
         int32_t moved, rf1_led;
         int32_t isr_needed; /* followed partitions that are below min.insync.replicas without the broker */
-        struct forced_moves forced;
+        struct forced_report forced;
 };
 
 enum progress_measure {

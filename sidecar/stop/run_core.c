@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdio.h>
 
-void drain_prepare(struct drain *d, const struct stop_settings *s, const struct stop_request *r,
+void drain_prepare(struct stop_machine *d, const struct stop_settings *s, const struct stop_request *r,
                    int64_t used_ms)
 {
         assert(!drain_phase_is_active(d->state));
@@ -14,7 +14,7 @@ void drain_prepare(struct drain *d, const struct stop_settings *s, const struct 
 
 /* --- a second caller --- */
 
-static bool takes_new_deadline(const struct drain *d, const struct stop_terms *was,
+static bool takes_new_deadline(const struct stop_machine *d, const struct stop_terms *was,
                                const struct stop_request *next, int64_t now_ms)
 {
         const struct stop_terms *is = &d->request.terms;
@@ -28,7 +28,7 @@ static bool takes_new_deadline(const struct drain *d, const struct stop_terms *w
                                        (was->progress_extends && !is->progress_extends));
 }
 
-static void restart_wait(struct drain *d, const struct stop_request *before, int64_t now_ms)
+static void restart_wait(struct stop_machine *d, const struct stop_request *before, int64_t now_ms)
 {
         /* The platform's clock has been running since the service's stop began. */
         bool keeps_limit = stop_is_local(before) && d->request.terms.platform_ms != STOP_UNLIMITED;
@@ -43,7 +43,7 @@ static void restart_wait(struct drain *d, const struct stop_request *before, int
 
 /* The request that ends a wait needs time to reach a controller, but the operator must not wait for the whole
  * budget of one that is known to be missing. */
-static void allow_last_try(struct drain *d, int64_t now_ms)
+static void allow_last_try(struct stop_machine *d, int64_t now_ms)
 {
         int64_t last_try_ms = now_ms + d->params.undo_ms - d->params.budgets.no_controller_ms;
         bool has_contact = d->failures == 0 && !d->zookeeper_down;
@@ -51,7 +51,7 @@ static void allow_last_try(struct drain *d, int64_t now_ms)
         d->contact_ms = has_contact ? MAX(d->contact_ms, last_try_ms) : last_try_ms;
 }
 
-void drain_join(struct drain *d, const struct stop_settings *s, const struct stop_request *joining,
+void drain_join(struct stop_machine *d, const struct stop_settings *s, const struct stop_request *joining,
                 int64_t now_ms)
 {
         const struct stop_request before = d->request;
@@ -87,7 +87,7 @@ static void explain_force(const struct stop_request *r, struct stop_request *ask
                                                            : "the deadline is near: whatever can move");
 }
 
-struct stop_request drain_next_request(const struct drain *d, int64_t now_ms, struct stop_attempt *ret)
+struct stop_request drain_next_request(const struct stop_machine *d, int64_t now_ms, struct stop_attempt *ret)
 {
         struct stop_request ask = d->request;
         struct stop_terms *t = &ask.terms;

@@ -12,11 +12,12 @@ struct stop_settings {
 
 /* Gives @d, which must not be active, its next request. DRAIN_EV_START then begins the drain.
  * @used_ms: how long a drain that is resumed has waited already. */
-void drain_prepare(struct drain *d, const struct stop_settings *s, const struct stop_request *r,
+void drain_prepare(struct stop_machine *d, const struct stop_settings *s, const struct stop_request *r,
                    int64_t used_ms);
 /* Adds another caller to an active drain that is not being undone. It may bring more time or force, and a
  * service may bring a limit. */
-void drain_join(struct drain *d, const struct stop_settings *s, const struct stop_request *joining,
+void drain_join(struct stop_machine *d, const struct stop_settings *s, const struct stop_request *joining,
                 int64_t now_ms);
 /* The request for the driver's next call. Its deadline is the time that is left, and never LIMIT_NONE. */
-struct stop_request drain_next_request(const struct drain *d, int64_t now_ms, struct stop_attempt *ret);
+struct stop_request drain_next_request(const struct stop_machine *d, int64_t now_ms,
+                                       struct stop_attempt *ret);

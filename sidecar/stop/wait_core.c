@@ -52,7 +52,7 @@ bool progress_note(struct progress *best, const struct progress *seen)
 }
 
 /* Whether something other than the transfer of its own leaders delays the drain. */
-static bool is_delayed(const struct drain *d)
+static bool is_delayed(const struct stop_machine *d)
 {
         if (drain_phase_is_waiting(d->state) || d->is_needed)
                 return true;
@@ -61,7 +61,7 @@ static bool is_delayed(const struct drain *d)
 }
 
 /* Whether anything could come of waiting longer than the usual limits. */
-static bool is_worth_holding(const struct drain *d)
+static bool is_worth_holding(const struct stop_machine *d)
 {
         if (!drain_phase_is_active(d->state) || d->state == DRAIN_UNDOING)
                 return false;
@@ -72,25 +72,25 @@ static bool is_worth_holding(const struct drain *d)
         return !d->all_stopping && d->ruling.cause != CAUSE_CONTROLLER_STOPPED;
 }
 
-bool drain_blocks(const struct drain *d)
+bool drain_blocks(const struct stop_machine *d)
 {
         return d->request.terms.at_limit == LIMIT_NONE && is_worth_holding(d);
 }
 
 /* Whether a stop that cannot be checked waits for as long as its terms allow. */
-static bool waits_unchecked(const struct drain *d)
+static bool waits_unchecked(const struct stop_machine *d)
 {
         /* Without ZooKeeper there will be no controller before this host has rebooted. */
         return drain_blocks(d) || (d->params.waits_unchecked && is_worth_holding(d) && !d->lost_ensemble);
 }
 
-bool drain_is_blocked(const struct drain *d)
+bool drain_is_blocked(const struct stop_machine *d)
 {
         return drain_blocks(d) && (d->state == DRAIN_REQUESTING || is_delayed(d));
 }
 
 /* Whether the deadline is so near that the stop no longer waits until it is safe. */
-static bool must_hurry(const struct drain *d, int64_t now_ms)
+static bool must_hurry(const struct stop_machine *d, int64_t now_ms)
 {
         /* In none of these cases does the deadline justify a loss. */
         if (drain_blocks(d) || !stop_deadline_forces(stop_limit_of(&d->request)) || d->params.fails_if_unsafe)
@@ -99,12 +99,12 @@ static bool must_hurry(const struct drain *d, int64_t now_ms)
                d->deadline_ms - now_ms <= d->params.force_ms;
 }
 
-bool drain_must_force(const struct drain *d, int64_t now_ms)
+bool drain_must_force(const struct stop_machine *d, int64_t now_ms)
 {
         return d->request.terms.force == FORCE_BY_POLICY || must_hurry(d, now_ms);
 }
 
-void wait_start(struct drain *d, int64_t now_ms)
+void wait_start(struct stop_machine *d, int64_t now_ms)
 {
         const struct stop_terms *t = &d->request.terms;
 
@@ -116,7 +116,7 @@ void wait_start(struct drain *d, int64_t now_ms)
         d->hurried = false;
 }
 
-static void restart_clock(struct drain *d, int64_t now_ms)
+static void restart_clock(struct stop_machine *d, int64_t now_ms)
 {
         int64_t before_ms = d->deadline_ms;
 
@@ -128,7 +128,7 @@ static void restart_clock(struct drain *d, int64_t now_ms)
         d->ask_anew |= d->deadline_ms - before_ms > d->params.force_ms;
 }
 
-void wait_note_progress(struct drain *d, int64_t now_ms)
+void wait_note_progress(struct stop_machine *d, int64_t now_ms)
 {
         d->progress_ms = now_ms;
         if (!d->request.terms.progress_extends || d->state == DRAIN_UNDOING)
@@ -140,7 +140,7 @@ void wait_note_progress(struct drain *d, int64_t now_ms)
         restart_clock(d, now_ms);
 }
 
-void wait_update(struct drain *d, int64_t now_ms)
+void wait_update(struct stop_machine *d, int64_t now_ms)
 {
         /* The deadline stays ahead, so that the drain has its whole time once the stop is safe. */
         if (drain_is_blocked(d))
@@ -153,12 +153,12 @@ void wait_update(struct drain *d, int64_t now_ms)
         d->is_disowned = d->failures > 0 && (d->is_disowned || d->why == DRAIN_WHY_DISAGREE);
 }
 
-int64_t wait_contact_limit_ms(const struct drain *d)
+int64_t wait_contact_limit_ms(const struct stop_machine *d)
 {
         return waits_unchecked(d) ? DRAIN_NEVER : d->contact_ms + d->params.budgets.no_controller_ms;
 }
 
-bool wait_takes_exit(struct drain *d, int64_t now_ms)
+bool wait_takes_exit(struct stop_machine *d, int64_t now_ms)
 {
         const struct exit_observation seen = own_exit_observe(d);
 
@@ -169,12 +169,12 @@ bool wait_takes_exit(struct drain *d, int64_t now_ms)
         return d->state != DRAIN_UNDOING && is_delayed(d) && own_exit_judge(d, now_ms) == FINDING_OPEN;
 }
 
-static bool awaits_records_check(const struct drain *d)
+static bool awaits_records_check(const struct stop_machine *d)
 {
         return exit_heeds_records(d->watch.last.exit) && d->watch.last.is_renewed;
 }
 
-void wait_describe_exits(const struct drain *d, int64_t now_ms, struct stop_attempt *attempt)
+void wait_describe_exits(const struct stop_machine *d, int64_t now_ms, struct stop_attempt *attempt)
 {
         /* A roll or a script with a deadline reports the obstacle to somebody who can decide. */
         attempt->is_stalled =
@@ -185,12 +185,12 @@ void wait_describe_exits(const struct drain *d, int64_t now_ms, struct stop_atte
 
 /* --- single replicas --- */
 
-static bool has_single_replicas(const struct drain *d)
+static bool has_single_replicas(const struct stop_machine *d)
 {
         return d->rf1_led > 0 || (d->own_single > 0 && !d->broker_silent);
 }
 
-struct ruling wait_own_ruling(const struct drain *d)
+struct ruling wait_own_ruling(const struct stop_machine *d)
 {
         struct stop_policy policy = {.single = d->params.single};
         struct stop_facts facts = {0};
@@ -203,7 +203,7 @@ struct ruling wait_own_ruling(const struct drain *d)
         return stop_ruling(&facts, policy);
 }
 
-bool wait_looks_first(const struct drain *d)
+bool wait_looks_first(const struct stop_machine *d)
 {
         /* A broker without an admin listener cannot report its partitions, so the controller must. */
         bool is_unreported = d->broker_silent && d->failures == 0;
@@ -217,14 +217,14 @@ bool wait_looks_first(const struct drain *d)
         return has_single_replicas(d) || is_unreported;
 }
 
-bool wait_withholds_verdict(const struct drain *d)
+bool wait_withholds_verdict(const struct stop_machine *d)
 {
         /* Only the last seconds before a deadline may be spent with the slot, because other stops need it. A
          * topic that is created during the drain is therefore reported as a gap. */
         return d->hurried && wait_own_ruling(d).decision == RULING_WAIT;
 }
 
-bool wait_refuses(const struct drain *d, struct ruling ruling)
+bool wait_refuses(const struct stop_machine *d, struct ruling ruling)
 {
         if (ruling.cause == CAUSE_SINGLE_REPLICA)
                 return ruling.decision == RULING_REJECT;
@@ -237,7 +237,7 @@ bool wait_refuses(const struct drain *d, struct ruling ruling)
         return d->params.fails_if_unsafe && !drain_blocks(d);
 }
 
-bool wait_outlasts_rejection(const struct drain *d)
+bool wait_outlasts_rejection(const struct stop_machine *d)
 {
         /* A rejection with a ruling follows a check of the cluster. One of the credentials says nothing about
          * it. */
@@ -248,7 +248,7 @@ bool wait_outlasts_rejection(const struct drain *d)
         return is_unchecked && stop_is_unattended(&d->request) && !stop_is_overruled(&d->request);
 }
 
-bool wait_outlasts_refusal(const struct drain *d)
+bool wait_outlasts_refusal(const struct stop_machine *d)
 {
         /* Any other ruling that rejects the stop says that waiting cannot help. */
         bool is_unchecked = d->ruling.decision == RULING_NONE || d->ruling.cause == CAUSE_QUORUM_UNKNOWN;
@@ -256,7 +256,7 @@ bool wait_outlasts_refusal(const struct drain *d)
         return is_unchecked ? waits_unchecked(d) : drain_blocks(d);
 }
 
-bool wait_outlasts_misplacement(const struct drain *d)
+bool wait_outlasts_misplacement(const struct stop_machine *d)
 {
         /* A command that can leave the broker running had better report the mistake. */
         return waits_unchecked(d) && !stop_may_withdraw(&d->request);
@@ -273,19 +273,19 @@ enum drain_why wait_why(enum stop_cause cause)
 
 /* --- limits --- */
 
-void wait_start_undo(struct drain *d, bool requested, int64_t now_ms)
+void wait_start_undo(struct stop_machine *d, bool requested, int64_t now_ms)
 {
         /* An operator can wait for the next controller, without which the broker stays out of duty. */
         d->deadline_ms = now_ms + MAX(d->params.undo_ms, requested ? d->params.budgets.no_controller_ms : 0);
 }
 
 /* When the controller's count of zero has lacked the broker's confirmation for too long. */
-static int64_t confirmation_limit_ms(const struct drain *d)
+static int64_t confirmation_limit_ms(const struct stop_machine *d)
 {
         return d->silent_ms == DRAIN_NEVER ? DRAIN_NEVER : d->silent_ms + d->params.budgets.silent_ms;
 }
 
-enum wait_end wait_judge(const struct drain *d, int64_t now_ms)
+enum wait_end wait_judge(const struct stop_machine *d, int64_t now_ms)
 {
         if (now_ms >= d->deadline_ms)
                 return WAIT_DEADLINE;
@@ -296,7 +296,7 @@ enum wait_end wait_judge(const struct drain *d, int64_t now_ms)
         return now_ms >= confirmation_limit_ms(d) ? WAIT_BROKER_SILENT : WAIT_CONTINUES;
 }
 
-int64_t wait_next_ms(const struct drain *d)
+int64_t wait_next_ms(const struct stop_machine *d)
 {
         if (d->state == DRAIN_UNDOING)
                 return d->deadline_ms;

@@ -269,7 +269,7 @@ static void expect_go(int64_t ended_ms, enum stop_gap gap, enum wait_exit exit, 
 
 static void expect(int64_t at_ms, char *const words[])
 {
-        const struct drain *d = &scene.client.core;
+        const struct stop_machine *d = &scene.client.core;
         const char *outcome = words[0];
 
         run_until(is(outcome, "wait") ? at_ms : at_ms + TOLERANCE_MS);

@@ -28,7 +28,7 @@ static struct drain_event call_driver(struct sim_client *c, int64_t now_ms)
 static void feed(struct sim_client *c, struct drain_event ev, int64_t now_ms)
 {
         const struct sim_cluster *cluster = c->cluster;
-        const struct drain *d = &c->core;
+        const struct stop_machine *d = &c->core;
         struct drain_effects fx;
 
         for (;;) {
@@ -53,7 +53,7 @@ void client_request(struct sim_client *c, const struct stop_request *r, int64_t 
                 drain_join(&c->core, &c->settings, r, now_ms);
                 return;
         }
-        drain_init(&c->core, &c->settings.pace, 1);
+        stop_machine_init(&c->core, &c->settings.pace, 1);
         drain_prepare(&c->core, &c->settings, r, 0);
         feed(c, (struct drain_event){.type = DRAIN_EV_START}, now_ms);
 }

@@ -22,7 +22,7 @@ struct sim_client {
         struct stop_settings settings;
         int32_t id;
         bool is_kafka;
-        struct drain core;
+        struct stop_machine core;
         int64_t wake_ms; /* when client_tick() is due */
 };
 
@@ -31,7 +31,7 @@ void client_request(struct sim_client *c, const struct stop_request *r, int64_t 
 void client_tick(struct sim_client *c, int64_t now_ms);
 
 /* The outcome that a hook would record. */
-static inline struct stop_outcome hook_outcome(const struct drain *d)
+static inline struct stop_outcome hook_outcome(const struct stop_machine *d)
 {
         const struct stop_evidence e = drain_evidence(d->state, d->why, d->ruling, &d->proof, d->remaining);
 

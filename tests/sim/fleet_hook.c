@@ -107,7 +107,7 @@ static struct drain_event query_cluster(struct sim_client *c, const struct stop_
 
 static void finish(struct member *m)
 {
-        const struct drain *d = &m->stop.client.core;
+        const struct stop_machine *d = &m->stop.client.core;
         enum stop_gap gap = hook_outcome(d).gap;
 
         if (fleet.trace)

@@ -169,7 +169,7 @@ bool __wrap_progress_note(struct progress *best, const struct progress *seen)
         return moved;
 }
 
-void __wrap_drain_handle(struct drain *d, const struct drain_event *event, int64_t now_ms,
+void __wrap_drain_handle(struct stop_machine *d, const struct drain_event *event, int64_t now_ms,
                          struct drain_effects *ret)
 {
         struct stop_terms *t = &d->request.terms;

@@ -102,7 +102,7 @@ static struct drain_event query_cluster(struct sim_client *c, const struct stop_
 
 static void finish_if_ended(int32_t id)
 {
-        const struct drain *d = &hooks[id].hook.core;
+        const struct stop_machine *d = &hooks[id].hook.core;
 
         if (!drain_phase_is_ended(d->state))
                 return;

@@ -104,7 +104,7 @@ enum exit_finding __wrap_exit_judge(const struct exit_watch *w, const struct exi
         return __real_exit_judge(w, &t, now_ms);
 }
 
-bool __wrap_wait_looks_first(const struct drain *d)
+bool __wrap_wait_looks_first(const struct stop_machine *d)
 {
         return removed.kind != LOOK && __real_wait_looks_first(d);
 }

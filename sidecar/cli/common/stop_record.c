@@ -103,7 +103,7 @@ int stop_record_begin(const char *path)
         return call(path, json_pack("{s:s}", "op", "begin"));
 }
 
-int stop_record_write(const char *path, const struct drain_status *s)
+int stop_record_write(const char *path, const struct stop_status *s)
 {
         return call(path, json_pack("{s:s, s:o}", "op", "write", "status", drain_status_to_json(s)));
 }

@@ -23,7 +23,7 @@ void stop_record_enter(const char *path);
 
 /* As in drain/drain_record.h. */
 int stop_record_begin(const char *path) must_check;
-int stop_record_write(const char *path, const struct drain_status *s) must_check;
+int stop_record_write(const char *path, const struct stop_status *s) must_check;
 int stop_record_none(const char *path, const char *why) must_check;
 int stop_record_exit(const char *path) must_check;
 /* Tests whether a record can be written, and leaves the last one in place. -errno. */

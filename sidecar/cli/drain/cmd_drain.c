@@ -106,7 +106,7 @@ static bool under_exec_stop(void)
         return getenv("SERVICE_RESULT") != NULL;
 }
 
-static void print_affected(const struct drain_status *st)
+static void print_affected(const struct stop_status *st)
 {
         const struct affected_topics *t = &st->affected;
 
@@ -121,7 +121,7 @@ static void print_affected(const struct drain_status *st)
                 printf("Affected topics not listed: %" PRId32 "\n", t->omitted);
 }
 
-static void print_not_started(const struct drain_status *st, bool by_sidecar)
+static void print_not_started(const struct stop_status *st, bool by_sidecar)
 {
         if (by_sidecar)
                 printf("The drain has not started; the sidecar keeps retrying. Follow it with --wait, or "
@@ -131,7 +131,7 @@ static void print_not_started(const struct drain_status *st, bool by_sidecar)
                 printf("The drain has not started and is not queued. Retry later, or use --wait.\n");
 }
 
-static void print_status(const struct options *o, const struct drain_status *st)
+static void print_status(const struct options *o, const struct stop_status *st)
 {
         char line[DRAIN_LINE_SIZE];
 
@@ -143,7 +143,7 @@ static void print_status(const struct options *o, const struct drain_status *st)
         printf("%s%s\n", drain_status_unprotected(st) ? NOTIFY_UNPROTECTED : "", line);
 }
 
-static void print_blocked(const struct drain_status *st)
+static void print_blocked(const struct stop_status *st)
 {
         cleanup_with(buf_donep) struct buf text = {0};
 
@@ -152,7 +152,7 @@ static void print_blocked(const struct drain_status *st)
                 printf("%s", buf_cstr(&text));
 }
 
-static void print_details(const struct drain_status *st, const struct sidecar_config *config, bool by_sidecar)
+static void print_details(const struct stop_status *st, const struct sidecar_config *config, bool by_sidecar)
 {
         if (st->state == DRAIN_DRAINED && !by_sidecar && driver_has(config->broker_kind, DRIVER_NEEDS_UPKEEP))
                 printf("No sidecar holds this drain. After the restart, restore the replica order with: "
@@ -172,7 +172,7 @@ static bool writes_record(const struct options *o)
 }
 
 static void write_result(const struct options *o, const struct sidecar_config *config, bool by_systemd,
-                         const struct drain_status *st)
+                         const struct stop_status *st)
 {
         const char *path = o->result_file ? o->result_file : config->result_file;
         int r;
@@ -253,7 +253,7 @@ static void print_cancelled(const struct sidecar_config *config)
                 printf("%.*s\n", (int)(end - note), note);
 }
 
-static int do_status(const struct options *o, const struct sidecar_config *config, struct drain_status *st)
+static int do_status(const struct options *o, const struct sidecar_config *config, struct stop_status *st)
 {
         struct drain_session_options session;
         int r;
@@ -274,14 +274,14 @@ static int do_status(const struct options *o, const struct sidecar_config *confi
         return st->state == DRAIN_UNKNOWN_BROKER && o->broker >= 0 ? CLI_BROKER_GONE : CLI_OK;
 }
 
-static int undo_exit_status(const struct options *o, const struct drain_status *st)
+static int undo_exit_status(const struct options *o, const struct stop_status *st)
 {
         if (st->state == DRAIN_UNKNOWN_BROKER)
                 return o->broker >= 0 ? CLI_BROKER_GONE : CLI_OK;
         return st->state == DRAIN_ABORTED && st->why == DRAIN_WHY_UNDONE ? CLI_OK : CLI_UNAVAILABLE;
 }
 
-static int exit_status(const struct options *o, const struct drain_status *st)
+static int exit_status(const struct options *o, const struct stop_status *st)
 {
         if (o->undo)
                 return undo_exit_status(o, st);
@@ -301,7 +301,7 @@ static int exit_status(const struct options *o, const struct drain_status *st)
 
 /* Is the broker still out of duty, or about to be, though nobody waits any more? What the controller refused
  * has not begun. */
-static bool goes_on(const struct drain_status *st)
+static bool goes_on(const struct stop_status *st)
 {
         return st->state == DRAIN_SKIPPED || (st->state == DRAIN_INCOMPLETE && st->initial != DRAIN_UNKNOWN);
 }
@@ -314,7 +314,7 @@ static enum host_scope host_scope_of(const struct options *o, const struct sidec
         return is_local && may_precede_reboot ? HOST_MAY_GO_DOWN : HOST_STAYS;
 }
 
-static int do_drain(const struct options *o, const struct sidecar_config *config, struct drain_status *st)
+static int do_drain(const struct options *o, const struct sidecar_config *config, struct stop_status *st)
 {
         struct drain_session_options session;
         bool by_systemd = under_exec_stop(), by_sidecar;
@@ -360,7 +360,7 @@ static bool is_out_of_duty(enum drain_phase state)
 
 /* A broker that has just started was not asked to hand over in this life: what is there is from the one
  * before. Nobody to ask is no failure; there may be no controller yet. */
-static int do_clear_stale(struct options *o, const struct sidecar_config *config, struct drain_status *st)
+static int do_clear_stale(struct options *o, const struct sidecar_config *config, struct stop_status *st)
 {
         struct drain_session_options session;
 
@@ -411,7 +411,7 @@ static int do_record_exit(const struct options *o, const struct sidecar_config *
 
 static int run_with_config(struct options *o, const struct sidecar_config *config)
 {
-        cleanup_with(freep) struct drain_status *st = calloc(1, sizeof(*st));
+        cleanup_with(freep) struct stop_status *st = calloc(1, sizeof(*st));
         int status;
 
         (void)signal(SIGPIPE, SIG_IGN); /* a reader of what we say may go away; the drain goes on */

@@ -51,7 +51,7 @@ struct session {
         int pid_fd;
         int64_t started_ms, printed_ms;
         enum drain_phase printed; /* state in the last progress line */
-        struct drain_status last;
+        struct stop_status last;
         struct drain_record record;
         int error;
         bool over, announced, withdraws;
@@ -68,7 +68,7 @@ static int start_direct(struct session *s);
 /* --- what is seen --- */
 
 /* A quick drain prints only its verdict; a wait is reported when it begins. */
-static bool progress_line_due(const struct session *s, const struct drain_status *st)
+static bool progress_line_due(const struct session *s, const struct stop_status *st)
 {
         if (!s->o->progress_lines || !drain_phase_is_active(st->state))
                 return false;
@@ -76,7 +76,7 @@ static bool progress_line_due(const struct session *s, const struct drain_status
                clock_mono_ms() - MAX(s->started_ms, s->printed_ms) >= PROGRESS_MS;
 }
 
-static void show_progress(struct session *s, const struct drain_status *st)
+static void show_progress(struct session *s, const struct stop_status *st)
 {
         char line[DRAIN_LINE_SIZE];
 
@@ -100,7 +100,7 @@ static void notify_stop(const struct session *s)
                 notify_drain(&s->last);
 }
 
-static bool is_enough(const struct session *s, const struct drain_status *st)
+static bool is_enough(const struct session *s, const struct stop_status *st)
 {
         if (drain_phase_is_ended(st->state))
                 return true;
@@ -119,7 +119,7 @@ static void leave(struct session *s)
         loop_stop(s->loop);
 }
 
-static void see(struct session *s, const struct drain_status *st)
+static void see(struct session *s, const struct stop_status *st)
 {
         enum drain_phase from = s->last.state;
 
@@ -144,7 +144,7 @@ static void see(struct session *s, const struct drain_status *st)
 /* End by a verdict of our own, whatever the sidecar goes on doing. */
 static void see_verdict(struct session *s, enum drain_phase verdict, enum drain_why why)
 {
-        struct drain_status st = s->last;
+        struct stop_status st = s->last;
 
         if (drain_phase_is_ended(st.state) && !s->starts_again)
                 return;
@@ -196,7 +196,7 @@ static void ask_again_later(struct session *s)
 
 static void on_line(struct json_conn *c, json_t *o, void *userdata)
 {
-        cleanup_with(freep) struct drain_status *st = malloc(sizeof(*st));
+        cleanup_with(freep) struct stop_status *st = malloc(sizeof(*st));
         const char *error = json_string_value(json_object_get(o, "error"));
         struct session *s = userdata;
 
@@ -597,9 +597,9 @@ static void session_done(struct session *s)
         closep(&s->pid_fd);
 }
 
-static void clear_status(struct drain_status *st, int32_t broker)
+static void clear_status(struct stop_status *st, int32_t broker)
 {
-        *st = (struct drain_status){.broker = broker, .controller = -1, .epoch = DRAIN_UNKNOWN};
+        *st = (struct stop_status){.broker = broker, .controller = -1, .epoch = DRAIN_UNKNOWN};
         st->terms.at_limit = LIMIT_REPORTS;
         st->remaining = st->initial = st->leaders = DRAIN_UNKNOWN;
 }
@@ -643,7 +643,7 @@ static int wait_for_verdict(struct session *s)
 }
 
 int drain_session_run(const struct drain_session_options *o, const struct sidecar_config *config,
-                      struct drain_status *ret, bool *ret_by_sidecar)
+                      struct stop_status *ret, bool *ret_by_sidecar)
 {
         cleanup_with(freep) struct session *s = malloc(sizeof(*s));
         int r;
@@ -716,7 +716,7 @@ static void on_query(const struct controller_result *res, void *userdata)
                 [CONTROLLER_CLEARED] = DRAIN_CLEARED,
         };
         struct session *s = userdata;
-        struct drain_status *st = &s->last;
+        struct stop_status *st = &s->last;
         const struct drain_reply *a = &res->reply;
         const char *message = "";
 
@@ -770,7 +770,7 @@ static int status_by_controller(struct session *s)
 }
 
 int drain_session_status(const struct drain_session_options *o, const struct sidecar_config *config,
-                         struct drain_status *ret)
+                         struct stop_status *ret)
 {
         cleanup_with(freep) struct session *s = malloc(sizeof(*s));
         bool known;

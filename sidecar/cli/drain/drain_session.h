@@ -31,8 +31,8 @@ struct drain_session_options {
 /* 0 and the last status, or -errno when nothing could even be tried. *ret_by_sidecar: the sidecar runs the
  * drain, so an unfinished one continues. */
 int drain_session_run(const struct drain_session_options *o, const struct sidecar_config *config,
-                      struct drain_status *ret, bool *ret_by_sidecar) must_check;
+                      struct stop_status *ret, bool *ret_by_sidecar) must_check;
 /* Ask how the drain stands and leave: the sidecar first, then the controller. -EHOSTUNREACH and a message
  * when nobody answers. */
 int drain_session_status(const struct drain_session_options *o, const struct sidecar_config *config,
-                         struct drain_status *ret) must_check;
+                         struct stop_status *ret) must_check;

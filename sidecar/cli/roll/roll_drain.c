@@ -48,7 +48,7 @@ static struct work *find(struct roll_drains *d, int32_t id)
         return NULL;
 }
 
-static enum roll_result result_of(const struct work *w, const struct drain_status *st)
+static enum roll_result result_of(const struct work *w, const struct stop_status *st)
 {
         if (w->job == ROLL_JOB_UNDO)
                 return (st->state == DRAIN_ABORTED && st->why == DRAIN_WHY_UNDONE) ||
@@ -68,7 +68,7 @@ static enum roll_result result_of(const struct work *w, const struct drain_statu
         }
 }
 
-static void describe(const struct drain_status *st, char *out, size_t size)
+static void describe(const struct stop_status *st, char *out, size_t size)
 {
         int n;
 
@@ -94,7 +94,7 @@ static void report_topics(const struct work *w, const char *effect, const char *
 }
 
 /* No stop follows this drain, and the next drain of its broker would know nothing of what it has cost. */
-static void end_if_records_at_risk(const struct work *w, const struct drain_status *st)
+static void end_if_records_at_risk(const struct work *w, const struct stop_status *st)
 {
         const struct roll_backend_events *ev = w->drains->events;
         struct roll *roll = &w->drains->record->roll;
@@ -113,7 +113,7 @@ static void end_if_records_at_risk(const struct work *w, const struct drain_stat
 }
 
 /* The host's stop record replaces this verdict, but not every roll can read one. */
-static void report_gap(const struct work *w, const struct drain_status *st, struct roll_note *note)
+static void report_gap(const struct work *w, const struct stop_status *st, struct roll_note *note)
 {
         const struct roll_backend_events *ev = w->drains->events;
         char text[600];
@@ -133,7 +133,7 @@ static int on_over(struct loop *l, void *userdata)
 {
         cleanup_with(work_freep) struct work *w = userdata;
         const struct roll_backend_events *ev = w->drains->events;
-        const struct drain_status *st = drain_run_status(w->run);
+        const struct stop_status *st = drain_run_status(w->run);
         struct roll_note *note = roll_record_note(w->drains->record, w->id);
         enum roll_result result = result_of(w, st);
         char text[1000] = "";
@@ -160,7 +160,7 @@ static int on_over(struct loop *l, void *userdata)
 /* The slot (D3) is held by a broker that this very roll has taken down, and that has left: then
  * --max-unavailable says that this one may go as well, and the controller's gate says whether it is safe
  * (D4). */
-static bool max_unavailable_takes_slot(const struct work *w, const struct drain_status *st)
+static bool max_unavailable_takes_slot(const struct work *w, const struct stop_status *st)
 {
         const struct roll_broker *holder = roll_find(&w->drains->record->roll, st->slot.broker);
 
@@ -189,7 +189,7 @@ static void fill_job(const struct work *w, struct stop_request *ret)
 static void on_change(struct drain_run *run, enum drain_phase from, void *userdata)
 {
         struct work *w = userdata;
-        const struct drain_status *st = drain_run_status(run);
+        const struct stop_status *st = drain_run_status(run);
         struct stop_request job;
 
         (void)from;

@@ -14,7 +14,7 @@
 struct roll_drains;
 
 /* How a drain stands; at every change. */
-typedef void (*roll_drain_fn)(int32_t id, const struct drain_status *st, void *userdata);
+typedef void (*roll_drain_fn)(int32_t id, const struct stop_status *st, void *userdata);
 
 /* All must outlive it; @events->done tells how a drain or an undo ended, @progress gets the same userdata.
  * -ENOMEM. */

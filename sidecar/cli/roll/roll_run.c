@@ -311,7 +311,7 @@ static int on_running(int32_t id, const struct command_process *p, void *userdat
         return run->record->roll.state == ROLL_GOING ? r : 0;
 }
 
-static void on_drain(int32_t id, const struct drain_status *st, void *userdata)
+static void on_drain(int32_t id, const struct stop_status *st, void *userdata)
 {
         struct run *run = userdata;
         char line[DRAIN_LINE_SIZE];

@@ -87,7 +87,7 @@ bool slot_leave_queue(struct slot_state *s, int32_t broker)
         return n;
 }
 
-static const char *verdict_name(const struct slot_drain *h, enum slot_verdict verdict)
+static const char *verdict_name(const struct slot_drain *h, enum slot_ending verdict)
 {
         if (verdict != SLOT_STOPPED)
                 return verdicts[verdict];
@@ -109,7 +109,7 @@ static void move_holders_first(struct slot_state *s)
         }
 }
 
-void slot_release(struct slot_state *s, struct slot_drain *h, enum slot_verdict verdict)
+void slot_release(struct slot_state *s, struct slot_drain *h, enum slot_ending verdict)
 {
         assert(slot_drain_is_open(h) && (verdict != SLOT_STOPPED || h->left_ms != 0));
         text_copy(h->verdict, sizeof(h->verdict), verdict_name(h, verdict));

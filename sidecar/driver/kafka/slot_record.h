@@ -84,7 +84,7 @@ struct replica_order {
 };
 
 /* How a drain has ended. */
-enum slot_verdict {
+enum slot_ending {
         SLOT_STOPPED, /* the node has been down; the verdict's name follows from the drain's progress */
         SLOT_UNDONE,
         SLOT_EXPIRED,
@@ -120,7 +120,7 @@ struct slot_node *slot_node(struct slot_state *s, int32_t broker);
 /* Returns whether @broker had a place. */
 bool slot_leave_queue(struct slot_state *s, int32_t broker);
 /* These two move the drains, so pointers to them become invalid. A node holds the slot at most once. */
-void slot_release(struct slot_state *s, struct slot_drain *h, enum slot_verdict verdict);
+void slot_release(struct slot_state *s, struct slot_drain *h, enum slot_ending verdict);
 void slot_grant(struct slot_state *s, const struct slot_drain *d);
 /* The holder has gone down. Its lease starts again, because no client renews it from now on. */
 void slot_note_departure(struct slot_state *s, struct slot_drain *h, int64_t lease_ms);

@@ -9,7 +9,7 @@
 #define PLATFORM_MS 900000
 
 struct fixture {
-        struct drain d;
+        struct stop_machine d;
         struct drain_effects fx;
         int64_t now;
         uint32_t random;
@@ -40,7 +40,7 @@ static inline void feed_type(struct fixture *f, enum drain_event_type type)
 static inline void init(struct fixture *f, const struct drain_params *p, int n_endpoints)
 {
         *f = (struct fixture){.now = 1000000};
-        drain_init(&f->d, p, n_endpoints);
+        stop_machine_init(&f->d, p, n_endpoints);
         f->d.request.epoch = DRAIN_UNKNOWN;
         f->d.request.terms.deadline_ms = DEADLINE_MS;
         f->d.request.terms.platform_ms = PLATFORM_MS;

@@ -41,7 +41,7 @@ int __wrap_drain_run_query(struct drain_run *run, const char *renew, query_fn fn
  */
 static bool is_held(int64_t ago_ms, int64_t set_ms, int64_t later_ms)
 {
-        struct drain_status s = {.state = DRAIN_DRAINED, .initial = 1, .drain_id = "id"};
+        struct stop_status s = {.state = DRAIN_DRAINED, .initial = 1, .drain_id = "id"};
         struct drain_hold h = {0};
 
         real_ms = 1000 * (int64_t)HOUR_MS;

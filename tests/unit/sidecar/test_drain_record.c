@@ -23,9 +23,9 @@ static int set_up(void **state)
         return setenv("INVOCATION_ID", "aaaa", 1);
 }
 
-static struct drain_status ended(void)
+static struct stop_status ended(void)
 {
-        return (struct drain_status){
+        return (struct stop_status){
                 .drain_id = "id",
                 .broker = 1,
                 .epoch = 7,
@@ -54,7 +54,7 @@ static void assert_text(const json_t *o, const char *key, const char *want)
 
 static void L6_a_record_holds_verdict_counts_and_times(void **state)
 {
-        struct drain_status s = ended();
+        struct stop_status s = ended();
         json_t *o;
 
         (void)state;
@@ -73,7 +73,7 @@ static void L6_a_record_holds_verdict_counts_and_times(void **state)
 
 static void the_services_end_is_added_to_this_invocations_record(void **state)
 {
-        struct drain_status s = ended();
+        struct stop_status s = ended();
         json_t *o;
 
         (void)state;
@@ -101,7 +101,7 @@ static void end_service(const char *result, const char *code, const char *status
 static void a_verdict_survives_failed_starts_but_not_a_later_crash(void **state)
 {
         const struct timespec long_ago[2] = {{.tv_sec = 1}, {.tv_sec = 1}};
-        struct drain_status s = ended();
+        struct stop_status s = ended();
         json_t *o;
 
         (void)state;
@@ -127,7 +127,7 @@ static void a_verdict_survives_failed_starts_but_not_a_later_crash(void **state)
 
 static void a_hook_that_dies_is_recorded_as_an_unprotected_stop(void **state)
 {
-        struct drain_status s = ended();
+        struct stop_status s = ended();
 
         (void)state;
         assert_int_equal(drain_record_write(path, &s), 0);
@@ -141,7 +141,7 @@ static void a_hook_that_dies_is_recorded_as_an_unprotected_stop(void **state)
 
 static void a_record_of_an_earlier_stop_does_not_pass_for_this_ones(void **state)
 {
-        struct drain_status s = ended();
+        struct stop_status s = ended();
         json_t *o;
 
         (void)state;

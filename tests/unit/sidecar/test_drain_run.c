@@ -23,7 +23,7 @@ struct fixture {
         const char *set_at_draining; /* state to give the fake once the drain is under way */
         bool set_done;
         int max_remaining_seen;
-        bool (*too_late)(const struct drain_status *s); /* from then on TOO_LONG_MS have passed */
+        bool (*too_late)(const struct stop_status *s); /* from then on TOO_LONG_MS have passed */
 };
 
 #define TOO_LONG_MS 100000 /* more than any budget */
@@ -41,7 +41,7 @@ int64_t __wrap_clock_mono_ms(void)
 static void on_change(struct drain_run *run, enum drain_phase from, void *userdata)
 {
         struct fixture *f = userdata;
-        const struct drain_status *s = drain_run_status(run);
+        const struct stop_status *s = drain_run_status(run);
 
         (void)from;
         f->max_remaining_seen = MAX(f->max_remaining_seen, s->remaining);
@@ -101,7 +101,7 @@ static int on_look(struct loop *l, void *userdata)
 }
 
 /* Run until the drain has ended, as it does at its deadline. */
-static const struct drain_status *drain(struct fixture *f)
+static const struct stop_status *drain(struct fixture *f)
 {
         struct stop_request job = {.reason = "test", .requested_by = "test", .epoch = DRAIN_UNKNOWN};
         struct loop_timer *look;
@@ -121,7 +121,7 @@ static const struct drain_status *drain(struct fixture *f)
 static void L1_a_drain_ends_at_zero_seen_by_controller_and_broker(void **state)
 {
         struct fixture f = {0};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"controller\"}]}", ORDER(0), NULL);
@@ -140,7 +140,7 @@ static void L1_a_drain_ends_at_zero_seen_by_controller_and_broker(void **state)
 static void a_redirect_is_followed_and_its_target_asked_first_from_then_on(void **state)
 {
         struct fixture f = {0};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"redirect\",\"to\":1},{\"role\":\"controller\"}]}", ORDER(0),
@@ -155,7 +155,7 @@ static void a_redirect_is_followed_and_its_target_asked_first_from_then_on(void 
 static void a_redirect_that_goes_round_is_not_followed_for_ever(void **state)
 {
         struct fixture f = {0};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"redirect\",\"to\":1},{\"role\":\"redirect\",\"to\":0}]}",
@@ -168,7 +168,7 @@ static void a_redirect_that_goes_round_is_not_followed_for_ever(void **state)
 static void L3_a_503_is_tried_again_until_a_controller_is_there(void **state)
 {
         struct fixture f = {0};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"controller\"}],\"refuse_first\":7}", ORDER(0), NULL);
@@ -201,7 +201,7 @@ static void L3_every_kind_of_bad_endpoint_is_passed_over(void **state)
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
                 struct fixture f = {0};
-                const struct drain_status *s;
+                const struct stop_status *s;
                 char spec[512];
 
                 (void)snprintf(spec, sizeof(spec), "{\"servers\":[{\"role\":\"controller\"},%s]}",
@@ -219,7 +219,7 @@ static void L3_every_kind_of_bad_endpoint_is_passed_over(void **state)
 static void L1_a_broker_that_says_nothing_ends_as_incomplete_not_as_drained(void **state)
 {
         struct fixture f = {0};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"controller\"},{\"role\":\"closed\"}]}", ORDER(1, 0),
@@ -235,7 +235,7 @@ static void L1_a_broker_that_says_nothing_ends_as_incomplete_not_as_drained(void
 static void L5_nobody_listening_ends_as_no_controller_within_the_budget(void **state)
 {
         struct fixture f = {0};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"closed\"},{\"role\":\"closed\"}]}", ORDER(0, 1),
@@ -250,7 +250,7 @@ static void L5_nobody_listening_ends_as_no_controller_within_the_budget(void **s
 static void L5_a_controller_that_hangs_does_not_hold_the_drain(void **state)
 {
         struct fixture f = {0};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"hang\"}]}", ORDER(0),
@@ -276,7 +276,7 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
 static void L5_a_name_server_that_is_away_does_not_hold_the_drain(void **state)
 {
         struct fixture f = {0};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"closed\"}]}", ORDER(0),
@@ -291,7 +291,7 @@ static void L5_a_name_server_that_is_away_does_not_hold_the_drain(void **state)
 static void L3_an_unknown_broker_is_done(void **state)
 {
         struct fixture f = {0};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"controller\"}],\"leaders\":0}", ORDER(0), MORE("broker.id=5"));
@@ -317,7 +317,7 @@ static void D2_a_newer_incarnation_is_not_drained(void **state)
 static void D1_a_drain_in_progress_under_another_id_is_joined(void **state)
 {
         struct fixture f = {0};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"controller\"}],\"drain_id\":\"theirs\"}", ORDER(0), NULL);
@@ -330,7 +330,7 @@ static void D1_a_drain_in_progress_under_another_id_is_joined(void **state)
 static void R28_a_new_controller_without_the_drain_is_asked_for_it_again(void **state)
 {
         struct fixture f = {.set_at_draining = "{\"drain_id\":\"\",\"generation\":2}"};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"controller\"}],\"leaders\":40}", ORDER(0), NULL);
@@ -341,7 +341,7 @@ static void R28_a_new_controller_without_the_drain_is_asked_for_it_again(void **
         tear_down(&f);
 }
 
-static bool zookeeper_is_missed(const struct drain_status *s)
+static bool zookeeper_is_missed(const struct stop_status *s)
 {
         return s->why == DRAIN_WHY_ZOOKEEPER;
 }
@@ -350,7 +350,7 @@ static void zookeeper_down_is_never_drained_and_ends_within_the_budget(void **st
 {
         struct fixture f = {.set_at_draining = "{\"zookeeper_down\":true,\"leaders\":0}",
                             .too_late = zookeeper_is_missed};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         /* the worst liar: it claims 0 from memory while its ZooKeeper is away, and the broker agrees */
@@ -362,7 +362,7 @@ static void zookeeper_down_is_never_drained_and_ends_within_the_budget(void **st
         tear_down(&f);
 }
 
-static bool three_are_blocked(const struct drain_status *s)
+static bool three_are_blocked(const struct stop_status *s)
 {
         return s->n_blocked == 3;
 }
@@ -370,7 +370,7 @@ static bool three_are_blocked(const struct drain_status *s)
 static void L4_what_cannot_be_moved_is_named_at_the_deadline(void **state)
 {
         struct fixture f = {.too_late = three_are_blocked};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"controller\"}],\"leaders\":3,\"step\":0}", ORDER(0), NULL);
@@ -388,7 +388,7 @@ static void L4_what_cannot_be_moved_is_named_at_the_deadline(void **state)
 static void L3_refused_credentials_end_it_at_once(void **state)
 {
         struct fixture f = {0};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"status\",\"code\":401,\"body\":{\"error\":\"unauthorized\"}}]}",
@@ -404,7 +404,7 @@ static void L3_refused_credentials_end_it_at_once(void **state)
 static void endpoints_of_the_cluster_are_learnt(void **state)
 {
         struct fixture f = {.set_at_draining = "{}"};
-        const struct drain_status *s;
+        const struct stop_status *s;
 
         (void)state;
         /* The configured listener is this broker's own and refuses; its cluster view names the controller. */

@@ -10,9 +10,9 @@
 #include "auth/security_settings.h"
 #include "drain/drain_status.h"
 
-static struct drain_status sample(void)
+static struct stop_status sample(void)
 {
-        struct drain_status s = {
+        struct stop_status s = {
                 .drain_id = "id",
                 .reason = "why \"so\"",
                 .requested_by = "me",
@@ -43,7 +43,7 @@ static struct drain_status sample(void)
 
 static void a_status_survives_json(void **state)
 {
-        struct drain_status s = sample(), back;
+        struct stop_status s = sample(), back;
         json_t *o = drain_status_to_json(&s), *again;
 
         (void)state;
@@ -81,7 +81,7 @@ static void a_status_survives_json(void **state)
 
 static void L1_an_unknown_count_is_null(void **state)
 {
-        struct drain_status s = sample();
+        struct stop_status s = sample();
         json_t *o;
 
         (void)state;
@@ -94,7 +94,7 @@ static void L1_an_unknown_count_is_null(void **state)
 
 static void forced_moves_are_recorded_and_shown(void **state)
 {
-        struct drain_status s = sample(), back;
+        struct stop_status s = sample(), back;
         json_t *o = drain_status_to_json(&s);
         char line[512];
 
@@ -104,7 +104,7 @@ static void forced_moves_are_recorded_and_shown(void **state)
         json_decref(o);
         s.state = DRAIN_DRAINED;
         for (int known = 0; known < 2; known++) {
-                s.forced = (struct forced_moves){true, 2, known ? 17 : DRAIN_UNKNOWN};
+                s.forced = (struct forced_report){true, 2, known ? 17 : DRAIN_UNKNOWN};
                 o = drain_status_to_json(&s);
                 assert_int_equal(drain_status_from_json(o, &back), 0);
                 json_decref(o);
@@ -116,7 +116,7 @@ static void forced_moves_are_recorded_and_shown(void **state)
 
 static void an_object_with_a_member_missing_is_refused(void **state)
 {
-        struct drain_status s = sample(), back;
+        struct stop_status s = sample(), back;
         json_t *o = drain_status_to_json(&s), *copy;
         const char *key;
         json_t *v;
@@ -145,7 +145,7 @@ static void an_object_with_a_member_missing_is_refused(void **state)
 
 static void the_line_says_how_many_remain_how_fast_until_when_and_what_holds_it_up(void **state)
 {
-        struct drain_status s = sample();
+        struct stop_status s = sample();
         char line[512];
 
         (void)state;
@@ -165,9 +165,9 @@ static void the_line_says_how_many_remain_how_fast_until_when_and_what_holds_it_
 
 static void a_measured_catch_up_replaces_the_forecast_of_the_queue(void **state)
 {
-        struct drain_status s = {.state = DRAIN_WAITING,
-                                 .forecast = {.phase = FORECAST_STOPPING, .broker = 3},
-                                 .queue = {.position = 1, .length = 1, .wait_ms = 1000, .total_ms = 9000}};
+        struct stop_status s = {.state = DRAIN_WAITING,
+                                .forecast = {.phase = FORECAST_STOPPING, .broker = 3},
+                                .queue = {.position = 1, .length = 1, .wait_ms = 1000, .total_ms = 9000}};
         char line[512];
 
         (void)state;
@@ -201,7 +201,7 @@ static void an_exit_is_named_only_once_its_evidence_has_lasted(void **state)
 
 static void a_wait_without_details_names_its_cause(void **state)
 {
-        struct drain_status s = {
+        struct stop_status s = {
                 .state = DRAIN_WAITING_SAFE, .leaders = DRAIN_UNKNOWN, .ruling.cause = CAUSE_CLUSTER_HEALTH};
         char line[512];
 
@@ -213,7 +213,7 @@ static void a_wait_without_details_names_its_cause(void **state)
 /* L1: unknown is never done. */
 static void an_undo_that_nobody_confirmed_is_not_called_one(void **state)
 {
-        struct drain_status s = {.state = DRAIN_ABORTED, .why = DRAIN_WHY_UNDONE};
+        struct stop_status s = {.state = DRAIN_ABORTED, .why = DRAIN_WHY_UNDONE};
         char line[512];
 
         (void)state;
@@ -226,7 +226,7 @@ static void an_undo_that_nobody_confirmed_is_not_called_one(void **state)
 
 static void the_line_is_one_line_and_within_its_size(void **state)
 {
-        struct drain_status s = sample();
+        struct stop_status s = sample();
         char line[40];
 
         (void)state;
@@ -239,7 +239,7 @@ static void the_line_is_one_line_and_within_its_size(void **state)
 
 static void every_state_has_a_line(void **state)
 {
-        struct drain_status s = sample();
+        struct stop_status s = sample();
         char line[512];
 
         (void)state;
@@ -252,7 +252,7 @@ static void every_state_has_a_line(void **state)
 
 static void a_stop_is_unprotected_without_a_verdict_or_with_a_gap_in_it(void **state)
 {
-        struct drain_status s = {.state = DRAIN_INCOMPLETE, .message = "the deadline expired"}, back;
+        struct stop_status s = {.state = DRAIN_INCOMPLETE, .message = "the deadline expired"}, back;
         json_t *o;
 
         (void)state;

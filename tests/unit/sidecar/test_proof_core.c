@@ -61,11 +61,11 @@ static void lost_evidence_is_unknown(void **state)
 static void a_broker_that_vanishes_with_leaders_is_unprotected(void **state)
 {
         static const enum drain_phase ends[] = {DRAIN_BROKER_GONE, DRAIN_STALE, DRAIN_UNKNOWN_BROKER};
-        static struct drain_status s;
+        static struct stop_status s;
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
-                s = (struct drain_status){.state = ends[i], .before_stop = true, .remaining = DRAIN_UNKNOWN};
+                s = (struct stop_status){.state = ends[i], .before_stop = true, .remaining = DRAIN_UNKNOWN};
                 drain_status_count_risk(&s);
                 assert_int_equal(drain_status_outcome(&s).gap, GAP_NONE);
                 see(&s.proof, 1, 10, 0, true);
