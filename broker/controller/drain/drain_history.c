@@ -21,6 +21,7 @@
 
 struct extra {                 /* what only this term knows of a record */
         bool live;             /* its drain is in this controller's memory */
+        bool has_lost_nothing; /* its gap, if it has one, is only that of a ruling */
         int32_t moved_before;  /* by controllers before */
         int64_t busy_since_ms; /* loop's clock; 0: nothing can be moved now */
 };
@@ -340,6 +341,8 @@ static bool record_outcome(const struct controller *c, struct znode_drain *z, st
         if (h && strcmp(h->drain_id, z->id) == 0) {
                 e.forced_moves = h->forced_moves;
                 e.records_at_risk = h->records_at_risk;
+                c->drains->history->extra[z - c->drains->history->items].has_lost_nothing =
+                        h->forced_moves == 0 && h->records_at_risk == 0;
         }
         name = stop_gap_name(stop_outcome_of(&e).gap) ?: "";
         if (strcmp(z->gap, name) == 0)
@@ -372,6 +375,9 @@ static void close_record(struct controller *c, size_t i, enum drain_verdict_kind
 {
         struct znode_drain *z = &c->drains->history->items[i];
 
+        /* A ruling is about a stop, which has not happened. Only a forced move has had its effect. */
+        if (kind == DRAIN_ENDED_UNDONE && c->drains->history->extra[i].has_lost_nothing)
+                z->gap[0] = '\0';
         (void)record_outcome(c, z, final_evidence(c, z, kind));
         z->ended_ms = clock_real_ms();
         z->controller = c->o.broker_id;
