@@ -157,7 +157,8 @@ void hook_wake(struct member *m)
 
 void hook_begin(struct member *m)
 {
-        static const struct sim_cluster cluster = {query_cluster, query_broker, fleet_below};
+        static const struct sim_cluster cluster = {
+                .respond = query_cluster, .query_broker = query_broker, .below = fleet_below};
         struct stop *s = &m->stop;
 
         *s = (struct stop){.active = true,

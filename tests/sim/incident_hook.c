@@ -128,7 +128,8 @@ static void request(int32_t id)
 
 void hook_begin(int32_t id)
 {
-        static const struct sim_cluster view = {query_cluster, query_broker, incident_below};
+        static const struct sim_cluster view = {
+                .respond = query_cluster, .query_broker = query_broker, .below = incident_below};
         struct sim_client *c = &hooks[id].hook;
 
         *c = (struct sim_client){.cluster = &view,

@@ -13,11 +13,10 @@ foreach name : ['disk_probe_free', 'disk_probe_new', 'disk_probe_state', 'disk_p
 endforeach
 
 exe = executable('test_sim_controller', fake_zk_files,
-    files('broker.c', 'control.c', 'failover.c', 'fake_host.c', 'faults.c', 'judge.c', 'lanes.c', 'network.c',
-          'operations.c', 'plan.c', 'replicas.c', 'schedule.c', 'stops.c', 'test_controller.c',
-        '../../../sidecar/stop/plan_core.c'),
+    files('broker.c', 'control.c', 'failover.c', 'fake_host.c', 'faults.c', 'hook.c', 'judge.c', 'lanes.c', 'network.c',
+          'operations.c', 'plan.c', 'replicas.c', 'schedule.c', 'stops.c', 'test_controller.c', '../client.c'),
     link_args: virtual_time_args + unused_args,
-    dependencies: [controller_dep, health_dep, replica_dep, cmocka_dep])
+    dependencies: [sidecar_dep, controller_dep, health_dep, replica_dep, cmocka_dep])
 test('sim/controller', exe, suite: 'sim', protocol: 'exitcode', timeout: 600,
     env: ['STEPDOWN_SIM_RUNS=' + (sanitized ? '300' : '2000')])
 

@@ -1,6 +1,7 @@
 /* An operator's request to whichever broker is the active controller. */
 #pragma once
 
+#include "hook.h"
 #include "world.h"
 
 struct request_to_controller {
@@ -24,11 +25,15 @@ struct request_to_controller {
                         int32_t partition, replicas[BROKERS_MAX], n;
                 } move;
                 struct {
-                        enum drain_state state;
-                        bool may_go, is_protected, is_ahead;
+                        bool is_protected, is_ahead;
                         int32_t leaders;
                         int64_t ruled_ms; /* when the controller responded to a controlled shutdown */
                 } stop;
+                struct {
+                        const struct stop_request *ask;
+                        uint32_t ticket;
+                        const struct drain_reply *reply;
+                } drain;
         };
         struct event pause;
 };

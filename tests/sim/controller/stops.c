@@ -1,13 +1,12 @@
-/* A stop: a fake hook that requests and polls a drain, then the broker's controlled shutdown after
+/* A stop: the drain of a real client, then the broker's controlled shutdown after
  * broker/server/shutdown.c, and its restart. */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/clock.h"
 #include "operator.h"
-#include "stop/plan_core.h"
 #include "wire/error.h"
 
-#define POLL_MS     100
 #define RETRY_MS    500
 #define DEADLINE_MS 12000
 #define FORCE_MS    9000
@@ -15,9 +14,6 @@
 #define TURN_MS     20000
 #define BACKOFF_MS  5000
 #define ATTEMPTS    3
-
-static void ask_start(struct controller *c, struct request_to_controller *q);
-static void on_hook_result(struct request_to_controller *q);
 
 static bool has_died(const struct operation *o)
 {
@@ -152,25 +148,116 @@ static void send_sigterm(struct operation *o)
         event_schedule(&o->event, &o->subject->process, 0, on_attempt);
 }
 
-/* --- the hook --- */
+/* --- the admin API and its driver --- */
+
+static enum controller_drain_state state_of(const struct drain_status *s)
+{
+        enum controller_drain_state state = CONTROLLER_NONE;
+
+        while (strcmp(controller_state_name(state), drain_state_name(s->state)) != 0)
+                state++;
+        return state;
+}
+
+/* As on_drain() in broker/admin/drain.c. */
+static enum response_kind kind_of(int16_t error, const struct drain_status *s)
+{
+        if (!s || error == KAFKA_NOT_CONTROLLER)
+                return RESPONSE_UNAVAILABLE;
+        if (error == KAFKA_BROKER_NOT_AVAILABLE)
+                return RESPONSE_UNKNOWN_NODE;
+        if (error == KAFKA_OPERATION_NOT_ATTEMPTED)
+                return RESPONSE_WAIT;
+        if (error != KAFKA_NONE && error != KAFKA_INVALID_REQUEST)
+                return RESPONSE_UNAVAILABLE;
+        if (s->stale)
+                return s->ended ? RESPONSE_UNDONE : RESPONSE_STALE;
+        return RESPONSE_OK;
+}
+
+static struct drain_reply reply_of(int16_t error, const struct drain_status *s)
+{
+        struct drain_reply r = drain_reply_of(kind_of(error, s));
+
+        if (r.kind != RESPONSE_OK && r.kind != RESPONSE_WAIT) {
+                r.zookeeper_down = s && error != KAFKA_NOT_CONTROLLER && !s->zookeeper_available;
+                return r;
+        }
+        r.remaining = (int32_t)s->leaders_remaining;
+        r.queue = s->queue;
+        r.ruling = r.kind == RESPONSE_WAIT ? ruling_of_refusal(s->ruling, !s->unsafe) : s->ruling;
+        if (r.kind == RESPONSE_WAIT)
+                return r;
+        r.zookeeper_down = !s->zookeeper_available;
+        r.state = state_of(s);
+        (void)snprintf(r.drain_id, sizeof(r.drain_id), "%s", s->drain_id);
+        r.epoch = s->broker_epoch;
+        r.generation = s->controller_epoch;
+        r.moved = (int32_t)s->leaders_moved;
+        r.rf1_led = (int32_t)s->single_replica;
+        r.isr_needed = (int32_t)s->isr_needed;
+        r.forced = (struct forced_report){true, s->forced.n, s->forced.records_at_risk};
+        drain_reply_derive_ruling(&r, false);
+        return r;
+}
 
 static void on_status(int16_t error, const struct drain_status *s, void *userdata)
 {
         struct request_to_controller *q = userdata;
+        struct drain_reply *reply = scratch(sizeof(*reply));
 
-        q->error = error;
-        if (s && error == KAFKA_NONE) {
-                q->stop.state = s->stale ? DRAIN_NONE : s->state;
-                q->stop.may_go = s->state == DRAIN_CLUSTER_STOP ||
-                                 (s->ruling.decision == RULING_GO && s->leaders_remaining == 0 &&
-                                  (s->state == DRAIN_DRAINED ||
-                                   (s->state == DRAIN_INCOMPLETE && q->operation->is_forced)));
-                q->stop.is_protected =
-                        s->ruling.gap == GAP_NONE && s->forced.n == 0 && s->state == DRAIN_DRAINED;
+        *reply = reply_of(error, s);
+        q->error = KAFKA_NONE;
+        q->drain.reply = reply;
+        if (s && error == KAFKA_NONE)
                 judge_on_drain_status(q->operation, s);
-        }
         call_respond(&q->call);
 }
+
+static struct drain_reply result_of(const struct request_to_controller *q)
+{
+        return q->error == KAFKA_NONE ? *q->drain.reply : drain_reply_of(RESPONSE_NONE);
+}
+
+static void ask_start(struct controller *c, struct request_to_controller *q)
+{
+        const struct stop_request *ask = q->drain.ask;
+        struct drain_request request = {.broker_id = q->operation->subject->id,
+                                        .broker_epoch = ask->epoch,
+                                        .drain_id = ask->drain_id,
+                                        .reason = "a schedule",
+                                        .terms = ask->terms,
+                                        .replace = ask->replace,
+                                        .cluster_stop = ask->cluster_stop,
+                                        .abandoned = ask->proof.abandoned};
+
+        request.terms.deadline_ms = clock_real_ms() + MAX(ask->terms.deadline_ms, INT64_C(1));
+        controller_drain_start(c, &request, on_status, q);
+}
+
+static void ask_status(struct controller *c, struct request_to_controller *q)
+{
+        controller_drain_get(c, q->operation->subject->id, q->drain.ask->drain_id, &(struct host_stop){0},
+                             on_status, q);
+}
+
+static void ask_undo(struct controller *c, struct request_to_controller *q)
+{
+        controller_drain_undo(c, q->operation->subject->id, -1, on_status, q);
+}
+
+static const struct stop_request *keep(const struct stop_request *ask)
+{
+        return memcpy(scratch(sizeof(*ask)), ask, sizeof(*ask));
+}
+
+/* --- the hook --- */
+
+/* The defaults. */
+static const struct wait_limits limits = {.deadline_ms = 1500000,
+                                          .stop_timeout_ms = 1800000,
+                                          .budgets = {.no_controller_ms = 60000, .silent_ms = 30000},
+                                          .deadline_policy = DEADLINE_BLOCK};
 
 /* The judge knows which of these could have kept its broker running, whatever the plan says of them. */
 static enum stop_caller caller_of(const struct operation *o)
@@ -184,56 +271,9 @@ static enum stop_caller caller_of(const struct operation *o)
                                                  : BY_SERVICE;
 }
 
-static struct stop_terms terms_of(const struct operation *o)
-{
-        const struct stop_options given = {.deadline_ms = DEADLINE_MS,
-                                           .intent = STOP_INTENT_RESTART,
-                                           .force = o->is_forced ? FORCE_BY_OPERATOR : FORCE_NONE};
-        const struct wait_limits limits = {.stop_timeout_ms = DEADLINE_MS, .deadline_policy = DEADLINE_BLOCK};
-        struct stop_terms t = stop_plan(caller_of(o), &given, &limits).terms;
-
-        /* The deadline of a service keeps moving ahead. */
-        t.deadline_ms =
-                t.at_limit == LIMIT_NONE ? 0 : clock_real_ms() - time_ms + o->began_ms + t.deadline_ms;
-        return t;
-}
-
-static void ask_start(struct controller *c, struct request_to_controller *q)
-{
-        const struct operation *o = q->operation;
-
-        /* A real hook names its broker's epoch, so a late request cannot drain the next process. */
-        if (o->kind != OPERATION_DECLARE && has_died(o)) {
-                on_status(KAFKA_STALE_BROKER_EPOCH, NULL, q);
-                return;
-        }
-        controller_drain_start(c,
-                               &(struct drain_request){.broker_id = o->subject->id,
-                                                       .broker_epoch = -1,
-                                                       .drain_id = o->drain_id,
-                                                       .reason = "a schedule",
-                                                       .terms = terms_of(o),
-                                                       .cluster_stop = o->kind == OPERATION_SHUTDOWN ||
-                                                                       o->kind == OPERATION_DECLARE,
-
-                                                       .replace = o->is_forced},
-                               on_status, q);
-}
-
-static void ask_status(struct controller *c, struct request_to_controller *q)
-{
-        controller_drain_get(c, q->operation->subject->id, q->operation->drain_id, &(struct host_stop){0},
-                             on_status, q);
-}
-
-static void ask_undo(struct controller *c, struct request_to_controller *q)
-{
-        controller_drain_undo(c, q->operation->subject->id, -1, on_status, q);
-}
-
 static void on_undo_result(struct request_to_controller *q)
 {
-        if (q->error == KAFKA_NONE)
+        if (result_of(q).kind == RESPONSE_OK)
                 operation_end(q->operation);
         else
                 operator_ask(q, 0, RETRY_MS);
@@ -241,6 +281,7 @@ static void on_undo_result(struct request_to_controller *q)
 
 static void release(struct operation *o, bool is_protected)
 {
+        event_cancel(&o->force);
         /* In a shutdown, the controlled shutdown reports the records at risk. */
         if (o->kind != OPERATION_SHUTDOWN)
                 give_verdict(o, is_protected);
@@ -261,23 +302,98 @@ static void renew_drain_id(struct operation *o)
         (void)snprintf(o->drain_id, sizeof(o->drain_id), "drain-%d", (int)draw(1000000));
 }
 
-static void on_hook_result(struct request_to_controller *q)
+static void request_drain(struct operation *o)
 {
-        struct operation *o = q->operation;
-        int64_t waited_ms = time_ms - o->began_ms;
-        bool forces = o->kind == OPERATION_FORCED_STOP && !o->is_forced && waited_ms >= FORCE_MS;
-        bool drains = q->error == KAFKA_NONE && q->stop.state != DRAIN_NONE && q->stop.state != DRAIN_WAITING;
+        const struct stop_options given = {.deadline_ms = caller_of(o) == BY_SERVICE ? 0 : DEADLINE_MS,
+                                           .intent = STOP_INTENT_RESTART,
+                                           .force = o->is_forced ? FORCE_BY_OPERATOR : FORCE_NONE};
+        struct stop_request r = stop_plan(caller_of(o), &given, &limits);
 
-        if ((drains && q->stop.may_go) || has_died(o) ||
-            (o->kind == OPERATION_TIMED_STOP && waited_ms >= DEADLINE_MS)) {
-                release(o, drains && q->stop.may_go && q->stop.is_protected);
-                return;
-        }
-        if (q->error == KAFKA_NONE && !drains && q->ask == ask_start)
-                renew_drain_id(o);
-        o->is_forced |= forces;
-        q->ask = drains && !forces ? ask_status : ask_start;
-        operator_ask(q, o->subject->id, drains && waited_ms < 2000 ? POLL_MS : RETRY_MS);
+        r.replace = o->is_forced;
+        r.cluster_stop = o->kind == OPERATION_SHUTDOWN;
+        memcpy(r.drain_id, o->drain_id, sizeof(o->drain_id));
+        hook_request(o->hook, &r);
+}
+
+static void on_force(struct event *e)
+{
+        struct operation *o = container_of(e, struct operation, force);
+
+        o->is_forced = true;
+        /* Between two drains, the next one brings it. */
+        if (!event_is_scheduled(&o->event))
+                request_drain(o);
+}
+
+static void on_next_drain(struct event *e)
+{
+        struct operation *o = container_of(e, struct operation, event);
+
+        renew_drain_id(o);
+        if (has_died(o))
+                release(o, false);
+        else
+                request_drain(o);
+}
+
+static void on_drain_done(bool has_succeeded, bool is_protected, void *userdata)
+{
+        struct operation *o = userdata;
+        /* A careful caller tries again, and so does a hook that blocks. */
+        bool repeats = o->kind != OPERATION_TIMED_STOP && !o->is_forced && !has_died(o);
+
+        if (!has_succeeded && repeats)
+                event_schedule(&o->event, NULL, RETRY_MS, on_next_drain);
+        else
+                release(o, is_protected);
+}
+
+static void on_drain_result(struct request_to_controller *q)
+{
+        const struct drain_reply reply = result_of(q);
+
+        if (has_died(q->operation))
+                hook_broker_gone(q->operation->hook);
+        else
+                hook_reply(q->operation->hook, q->drain.ticket, &reply);
+}
+
+static void send_request(enum hook_call call, const struct stop_request *ask, uint32_t ticket, void *userdata)
+{
+        static void (*const asks[])(struct controller *, struct request_to_controller *) = {
+                [HOOK_START] = ask_start, [HOOK_POLL] = ask_status, [HOOK_UNDO] = ask_undo};
+        struct operation *o = userdata;
+
+        operator_ask(&(struct request_to_controller){.ask = asks[call],
+                                                     .on_result = on_drain_result,
+                                                     .operation = o,
+                                                     .timeout_ms = 5000,
+                                                     .drain = {.ask = keep(ask), .ticket = ticket}},
+                     o->subject->id, 0);
+}
+
+static struct own_view query_broker(void *userdata)
+{
+        const struct operation *o = userdata;
+        const struct broker *b = o->subject;
+        struct own_view v = {.contact = CONTACT_RESPONDS, .epoch = b->epoch, .process_ms = b->life + 1};
+
+        if (has_died(o) || b->process.is_frozen)
+                return (struct own_view){.contact = has_died(o) ? CONTACT_REFUSED : CONTACT_HANGS};
+        for_each_partition (p)
+                if (b->replicas[p].m.role == ROLE_LEADER)
+                        (*(world.partitions[p].n_replicas > 1 ? &v.leaders : &v.single))++;
+        return v;
+}
+
+static void begin_hook(struct operation *o)
+{
+        static const struct hook_ops ops = {send_request, query_broker, on_drain_done};
+
+        o->hook = hook_new(&ops, &limits, o);
+        if (o->kind == OPERATION_FORCED_STOP)
+                event_schedule(&o->force, NULL, FORCE_MS, on_force);
+        request_drain(o);
 }
 
 void stop_begin(struct operation *o)
@@ -295,11 +411,7 @@ void stop_begin(struct operation *o)
         else if (o->kind == OPERATION_SIGTERM)
                 send_sigterm(o);
         else
-                operator_ask(&(struct request_to_controller){.ask = ask_start,
-                                                             .on_result = on_hook_result,
-                                                             .operation = o,
-                                                             .timeout_ms = 5000},
-                             o->subject->id, 0);
+                begin_hook(o);
 }
 
 /* --- a cluster shutdown that is abandoned halfway --- */
@@ -308,13 +420,16 @@ static void on_declaration_result(struct request_to_controller *q)
 {
         const struct operation *first = world.operations;
         struct operation *o = q->operation;
-        bool has_joined = q->error == KAFKA_NONE && q->stop.state == DRAIN_CLUSTER_STOP;
+        const struct drain_reply reply = result_of(q);
+        bool has_joined = reply.kind == RESPONSE_OK && reply.state == CONTROLLER_CLUSTER_STOP;
+        bool is_over = reply.kind == RESPONSE_STALE || reply.kind == RESPONSE_UNDONE ||
+                       (reply.kind == RESPONSE_OK && reply.state == CONTROLLER_NONE);
 
         if (o->verdict_ms == NEVER) {
                 o->verdict_ms = has_joined ? time_ms : NEVER;
                 o->is_late = has_died(first);
         }
-        if (o->verdict_ms != NEVER && q->error == KAFKA_NONE && q->stop.state == DRAIN_NONE) {
+        if (o->verdict_ms != NEVER && is_over) {
                 operation_end(o);
                 return;
         }
@@ -331,10 +446,16 @@ static void on_declaration_result(struct request_to_controller *q)
 
 void declaration_begin(struct operation *o)
 {
+        struct stop_request ask =
+                stop_plan(BY_OPERATOR, &(struct stop_options){.intent = STOP_INTENT_RESTART}, &limits);
+
         renew_drain_id(o);
+        memcpy(ask.drain_id, o->drain_id, sizeof(o->drain_id));
+        ask.cluster_stop = true;
         operator_ask(&(struct request_to_controller){.ask = ask_start,
                                                      .on_result = on_declaration_result,
                                                      .operation = o,
-                                                     .timeout_ms = 5000},
+                                                     .timeout_ms = 5000,
+                                                     .drain.ask = keep(&ask)},
                      0, 0);
 }

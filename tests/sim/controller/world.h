@@ -1,9 +1,10 @@
 /* A cluster whose brokers run the real controller and the real health monitor, on virtual time.
  *
  * Real: all of broker/controller, broker/health except its disks, the znode formats, the wire format of the
- * controller's requests, and the cores of leaders, followers, transfers, write windows and roll calls.
+ * controller's requests, the cores of leaders, followers, transfers, write windows and roll calls, and the
+ * plan and the state machine of a stop's client.
  * Fake: ZooKeeper, the network, the logs, the settings, the code of broker/replica and broker/server that
- * connects those cores, and the stop hook.
+ * connects those cores, and the admin API.
  * Not simulated: disks and damage, Apache Kafka's brokers, and leaders that serve without a lease.
  *
  * plan.c draws a schedule from a seed, faults.c and operations.c stage it, and judge.c judges it. */
@@ -155,6 +156,8 @@ struct operation {
         int64_t ruled_ms; /* the verdict of a SIGTERM is the controller's, however late it arrives */
         int32_t attempts;
         char drain_id[16];
+        struct hook *hook;
+        struct event force;
         struct event event;
 };
 
