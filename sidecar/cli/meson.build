@@ -133,6 +133,7 @@ cli_lib = static_library('cli', files(
         'roll/roll_run.c',
         'roll/roll_show.c',
         'roll/roll_watch.c',
+        'roll/wait_news_core.c',
         'roll/yaml_json.c',
         'security/cmd_acls.c',
         'security/cmd_users.c',

@@ -1,5 +1,6 @@
 """`stepdown restart` on real brokers. A script stands in for systemctl; tests/systemd/test_roll.py has the real one."""
 
+import json
 import os
 import signal
 import subprocess
@@ -22,16 +23,18 @@ class Restart(DrainCase):
         self.addCleanup(self.cluster.client, "topics", "delete", topic, "--bootstrap", self.cluster.bootstrap)
         self.cluster.wait_in_sync()
 
-    def begin(self, broker, *args):
+    def begin(self, broker, *args, fails=False, record="last-stop.json"):
         folder = self.cluster[broker].dir
         systemctl = folder / "bin" / "systemctl"
         systemctl.parent.mkdir(exist_ok=True)
-        systemctl.write_text(f'#!/bin/sh\nexec {c.SUPPORT}/service --dir {self.cluster.dir} "$1" {broker}\n')
+        command = "false" if fails else f'{c.SUPPORT}/service --dir {self.cluster.dir} "$1" {broker}'
+        systemctl.write_text(f"#!/bin/sh\nexec {command}\n")
         systemctl.chmod(0o755)
         process = self.enterContext(subprocess.Popen(
             [self.cluster.build / "sidecar/cli/stepdown", "restart", "--config", folder / "sidecar.yaml", *args],
-            env=os.environ | {"PATH": f"{systemctl.parent}:{os.environ['PATH']}"}, stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+            env=os.environ | {"PATH": f"{systemctl.parent}:{os.environ['PATH']}",
+                              "STEPDOWN_SIDECAR_RESULT_FILE": str(folder / record)},
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
         self.addCleanup(process.kill)
         return process
 
@@ -50,12 +53,38 @@ class Restart(DrainCase):
         before = self.cluster[1].pid()
         self.cluster[3].stop()
         self.addCleanup(self.cluster[3].start)
-        self.assert_exits(self.begin(1, "--deadline", "5s"), 75)
+        output = self.assert_exits(self.begin(1, "--deadline", "5s", "--json"), 75)
+        self.assertIn("keeps running", json.loads(output.splitlines()[-1])["message"])
+        self.assertNotIn("paused", output)
         waiting = self.begin(1)
         self.assertTrue(any("Waiting" in line for line in waiting.stdout))
         waiting.send_signal(signal.SIGINT)
         self.assert_exits(waiting, 75)
         self.assertEqual((self.cluster[1].pid(), self.drain_status(1)["state"]), (before, "none"))
+
+    def test_a_failing_systemctl_is_no_unprotected_stop(self):
+        before = self.cluster[1].pid()
+        self.assertIn("keeps running", self.assert_exits(self.begin(1, fails=True), 1))
+        self.assertEqual((self.cluster[1].pid(), self.drain_status(1)["state"]), (before, "none"))
+
+    def test_a_stop_without_its_own_record_is_not_called_protected(self):
+        self.assert_exits(self.begin(1), 0)
+        (self.cluster[1].dir / "last-stop.json").rename(self.cluster[1].dir / "earlier.json")
+        for record in "earlier.json", "missing.json":
+            self.assertIn("no record", self.assert_exits(self.begin(1, record=record), 80))
+
+    def test_an_undone_drain_keeps_no_gap_of_a_stop_that_did_not_happen(self):
+        def record():
+            return next(d for d in self.cluster.get("/v1/drains")["drains"] if d["drain_id"] == "undone")
+
+        victim, other = (b for b in self.cluster.brokers if b.id != self.cluster.controller().id)
+        self.assertEqual(self.drain(victim.id, drain_id="undone")[0], 200)
+        self.wait_drained(victim.id)
+        other.kill()
+        self.addCleanup(other.start)
+        c.wait_for("the stop is unsafe", lambda: self.drain_status(victim.id)["gap"] and record()["gap"])
+        self.undo(victim.id)
+        self.assertFalse(c.wait_for("the drain has ended", lambda: (d := record())["verdict"] == "undone" and d)["gap"])
 
     def test_a_restart_that_takes_a_partition_offline_says_so(self):
         self.create("single", [[2]], 1)

@@ -50,6 +50,16 @@ class Roll(HostsCase):
         self.assertEqual([a != b for a, b in zip(before, self.pids(), strict=True)], [i == 1 for i in self.cluster.ids])
         self.assertEqual((self.cluster.result(1)["verdict"], self.cluster.result(1)["unprotected"]), ("drained", None))
 
+    def test_restart_rejects_what_systemctl_would_not_restart(self):
+        r = self.sh(1, "timeout 60 runuser -u nobody -- stepdown restart", check=False)
+        self.assertEqual(r.returncode, 64, r.stdout + r.stderr)
+        self.assertIn("use sudo", r.stderr)
+        self.systemctl(3, "stop", "stepdown-broker")
+        self.addCleanup(self.systemctl, 3, "start", "stepdown-broker")
+        r = self.sh(3, "timeout 60 stepdown restart", check=False)
+        self.assertEqual(r.returncode, 69, r.stdout + r.stderr)
+        self.assertIn("use systemctl start", r.stderr)
+
     def test_a_stop_that_is_not_clean_ends_the_roll_once_the_broker_is_back(self):
         """The broker does not end on SIGTERM, and systemd kills it: the next one would go the same way."""
         controller = self.view()["controller"]

@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/json_get.h"
 #include "base/slog.h"
@@ -27,31 +28,36 @@ static const struct cli_option options[] = {
 
 static const struct cli_exit_row exits[] = {
         {CLI_OK, "the stop was protected, and the broker is in sync again"},
-        {CLI_FAILED, ""},
+        {CLI_FAILED, "systemctl has failed, and the broker keeps running"},
         {CLI_USAGE, ""},
-        {CLI_UNAVAILABLE, ""},
+        {CLI_UNAVAILABLE, "the unit is stopped, or no controller responds"},
         {CLI_INCOMPLETE, "the broker keeps running because the stop was not safe in time; or interrupted"},
-        {CLI_RISK, "the stop was unprotected, or the broker has not returned"},
+        {CLI_RISK, "the stop was unprotected or left no record, or the broker has not returned"},
         {0, NULL},
 };
 
 struct local_broker {
         int32_t id; /* -1: unknown */
         int64_t main_pid;
-        bool is_stopped;   /* by systemd's word */
         bool is_elsewhere; /* the broker that has responded */
 };
 
-static void read_unit(const char *name, struct local_broker *b)
+/* Returns an exit status. Without systemd's word on the unit, the restart command itself decides. */
+static int read_unit(const char *name, bool is_root, struct local_broker *b)
 {
         json_auto_t *unit = NULL;
         struct reason why;
 
         if (unit_load(name, &unit, &why) < 0)
-                return;
+                return CLI_OK;
+        /* Otherwise systemctl would fail only after the drain. */
+        if (!is_root)
+                return cli_fail(CLI_USAGE, "restart", "only root can restart %s: use sudo", name);
+        /* There is no stop to protect, and this host's broker cannot say how the cluster is. */
+        if (json_has_text(unit, "ActiveState", "inactive") || json_has_text(unit, "ActiveState", "failed"))
+                return cli_fail(CLI_UNAVAILABLE, "restart", "%s is not running: use systemctl start", name);
         b->main_pid = json_get_int(unit, "MainPID", 0);
-        b->is_stopped = json_has_text(unit, "ActiveState", "inactive") ||
-                        json_has_text(unit, "ActiveState", "failed");
+        return CLI_OK;
 }
 
 static void on_own_status(const struct controller_result *r, void *userdata)
@@ -68,19 +74,16 @@ static void on_own_status(const struct controller_result *r, void *userdata)
 }
 
 /* Returns an exit status. */
-static int identify(const struct sidecar_config *config, const char *unit, struct local_broker *ret)
+static int identify(const struct sidecar_config *config, struct local_broker *ret)
 {
         const struct driver_config driver = sidecar_config_driver(config);
         struct driver_request request = {
                 .op = DRIVER_OWN_STATUS, .broker = config->broker_id, .local_stop = true};
         struct endpoints endpoints = {0};
 
-        *ret = (struct local_broker){.id = config->broker_id};
-        read_unit(unit, ret);
         if (config->broker_kind != BROKER_KAFKA && endpoints_parse(&endpoints, config->admin_endpoints) == 0)
                 request.endpoint = endpoints_get(&endpoints, 0);
-        if (!ret->is_stopped &&
-            query_run(&driver, &request, (struct query_policy){0}, on_own_status, ret) < 0)
+        if (query_run(&driver, &request, (struct query_policy){0}, on_own_status, ret) < 0)
                 return cli_fail(CLI_FAILED, "restart", "cannot query the local broker");
         /* The turn would be another broker's, and this one would stop without one. */
         if (ret->is_elsewhere)
@@ -95,26 +98,41 @@ static int identify(const struct sidecar_config *config, const char *unit, struc
 static int exit_status(struct roll_record *record, int32_t id, int status)
 {
         const struct roll_broker *b = roll_find(&record->roll, id);
+        bool is_unprotected = roll_record_note(record, id)->is_unprotected;
+        bool keeps_running =
+                status == CLI_RISK && b->phase == ROLL_WAITING && b->now.registered && !is_unprotected;
 
-        if (status == CLI_RISK && record->roll.trouble == ROLL_DRAIN_FAILED && b->now.registered &&
-            !roll_record_note(record, id)->is_unprotected)
-                return CLI_INCOMPLETE;
-        if (status != CLI_OK)
-                return status;
+        if (keeps_running && record->roll.trouble == ROLL_DRAIN_FAILED)
+                return cli_fail(CLI_INCOMPLETE, "restart",
+                                "the drain has not succeeded, so the broker keeps running");
+        if (keeps_running && record->roll.trouble == ROLL_COMMAND_FAILED)
+                return cli_fail(CLI_FAILED, "restart", "systemctl has failed, and the broker keeps running");
+        if (status != CLI_OK) {
+                char why[300];
+
+                roll_describe_trouble(&record->roll, why, sizeof(why));
+                return record->roll.trouble == ROLL_NO_TROUBLE ? status
+                                                               : cli_fail(status, "restart", "%s", why);
+        }
         /* Nothing is known of the stop that another command has made. */
         if (b->elsewhere)
                 return cli_fail(CLI_RISK, "restart",
                                 "the broker has restarted, but not by this command; see stepdown drains");
+        /* The cluster can change between the drain and SIGTERM, and only the hook sees that. */
+        if (!is_unprotected && !roll_record_note(record, id)->has_record)
+                return cli_fail(CLI_RISK, "restart",
+                                "the broker has restarted, but its hook has left no record in result.file; "
+                                "run stepdown doctor");
         /* A roll continues after a gap that no wait avoids, but such a stop is unprotected too. */
-        return roll_record_note(record, id)->is_unprotected ? CLI_RISK : CLI_OK;
+        return is_unprotected ? cli_fail(CLI_RISK, "restart", "the stop was unprotected") : CLI_OK;
 }
 
 static int restart(struct roll_options o, const struct sidecar_config *config, struct roll_record *record,
-                   struct roll_show *show)
+                   struct roll_show *show, bool is_root)
 {
         const char *unit = roll_unit_of(config);
         struct roll_kafka_commands commands;
-        struct local_broker local;
+        struct local_broker local = {.id = config->broker_id};
         char host[32];
         int r;
 
@@ -124,17 +142,18 @@ static int restart(struct roll_options o, const struct sidecar_config *config, s
                 return cli_fail(CLI_USAGE, "restart",
                                 "root does not restart a broker.unit that another user can choose: let only "
                                 "root change the configuration");
-        r = identify(config, unit, &local);
+        r = read_unit(unit, is_root, &local) ?: identify(config, &local);
         if (r != CLI_OK)
                 return r;
         (void)snprintf(host, sizeof(host), "%" PRId32 " " THIS_HOST, local.id);
         o.hosts = "the local broker";
         o.hosts_text = host;
+        o.record_file = config->result_file;
         r = roll_plan(&o, config, record);
         if (r != CLI_OK)
                 return r;
         /* The cluster can neither drain such a node nor say when it is back. */
-        if (roll_find(&record->roll, local.id)->was_down && !local.is_stopped)
+        if (roll_find(&record->roll, local.id)->was_down)
                 return cli_fail(
                         CLI_INCOMPLETE, "restart",
                         "node %" PRId32
@@ -149,6 +168,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         cleanup_with(freep) struct roll_show *show = calloc(1, sizeof(*show));
         cleanup_with(target_done) struct target t = {0};
         struct roll_options o = roll_default_options();
+        bool is_root = geteuid() == 0; /* the command may continue as Kafka's user */
         int no_lock = -1, r;
         struct roll_mandate mandate = {
                 .options = &o, .config = &t.config, .record = record, .lock_fd = &no_lock};
@@ -170,7 +190,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                                 driver_of(t.config.broker_kind)->name);
         slog_set_default_level(SLOG_ERROR);
         show->mode = o.json ? ROLL_SHOW_JSON : ROLL_SHOW_LINES;
-        r = restart(o, &t.config, record, show);
+        r = restart(o, &t.config, record, show, is_root);
         roll_record_done(record);
         return r;
 }

@@ -26,6 +26,7 @@ struct work {
         struct loop_timer *over; /* the run must not be freed while it calls us */
         int32_t id;
         enum roll_job job;
+        int64_t waited_ms; /* for its turn or for safety, before any leader moved */
 };
 
 static struct work *work_free(struct work *w)
@@ -145,7 +146,7 @@ static int on_over(struct loop *l, void *userdata)
                 end_if_records_at_risk(w, st);
         if (w->job == ROLL_JOB_DRAIN && result == ROLL_OK) {
                 note->moved = st->moved;
-                note->drain_ms = st->state == DRAIN_CLEARED ? ROLL_UNKNOWN : st->elapsed_ms;
+                note->drain_ms = st->state == DRAIN_CLEARED ? ROLL_UNKNOWN : st->elapsed_ms - w->waited_ms;
                 report_gap(w, st, note);
                 if (drain_status_affects_topics(st)) {
                         report_topics(w, "with unavailable partitions", st->affected.unavailable);
@@ -193,6 +194,8 @@ static void on_change(struct drain_run *run, enum drain_phase from, void *userda
         struct stop_request job;
 
         (void)from;
+        if (drain_phase_is_waiting(st->state))
+                w->waited_ms = st->elapsed_ms;
         w->drains->progress(w->id, st, w->drains->events->userdata);
         if (drain_phase_is_ended(st->state)) {
                 loop_timer_arm(w->over, 0, 0);
@@ -215,6 +218,9 @@ static int begin(struct roll_drains *d, struct work *w)
         if (r < 0)
                 return r;
         drain_run_set_broker(w->run, w->id);
+        /* --force does not reach this process. Beside Kafka, a drain of its own would hold elections. */
+        if (d->options->is_local && d->config->broker_kind == BROKER_KAFKA)
+                drain_run_advise(w->run, "interrupt this command, begin systemctl restart, and then run ");
         if (w->job == ROLL_JOB_UNDO) {
                 drain_run_undo(w->run);
                 return 0;

@@ -5,10 +5,13 @@
 #include <string.h>
 
 #include "driver/query.h"
+#include "base/fs.h"
 #include "base/json_get.h"
 #include "base/list.h"
 #include "cli/roll/roll_backend.h"
 #include "stop/drain_evidence_core.h"
+
+#define RECORD_BYTES (1 << 20)
 
 struct hosts {
         struct roll_backend base;
@@ -106,9 +109,13 @@ static void read_verdict(const struct host_job *j, const char *output)
 
         if (!verdict || older) {
                 ev->say(j->id,
-                        "the result of the stop is unknown: the --verdict command printed no record of it",
+                        j->hosts->options->record_file
+                                ? "the result of the stop is unknown: result.file has no record of it"
+                                : "the result of the stop is unknown: the --verdict command printed no "
+                                  "record of it",
                         ev->userdata);
         } else {
+                roll_record_note(j->hosts->record, j->id)->has_record = true;
                 roll_record_note(j->hosts->record, j->id)->is_unprotected |= unprotected;
                 harm = b->unclean || ends_roll(evidence.ending, result, gap);
                 (void)snprintf(text, sizeof(text), "%.24s%s%.20s%s", verdict, harm && result ? ", " : "",
@@ -116,6 +123,16 @@ static void read_verdict(const struct host_job *j, const char *output)
                 ev->verdict(j->id, text, !harm, ev->userdata);
         }
         json_decref(o);
+}
+
+static void read_record_file(const struct host_job *j)
+{
+        cleanup_with(buf_donep) struct buf text = {0};
+        int r;
+
+        buf_init(&text, RECORD_BYTES + 1);
+        r = fs_read_file(j->hosts->options->record_file, RECORD_BYTES, &text);
+        read_verdict(j, r >= 0 && buf_cstr(&text) ? buf_cstr(&text) : "");
 }
 
 /* A stop that was not clean ends the roll (L9). Where nobody can tell, it must be said that this is not so.
@@ -155,6 +172,8 @@ static void on_end(int status, const char *output, void *userdata)
                 /* Without an epoch, the record of the crash that the roll repairs would pass for this stop's.
                  */
                 ev->verdict(j->id, "not drained", true, ev->userdata);
+        } else if (stops && j->hosts->options->record_file) {
+                read_record_file(j);
         } else if (stops && verdict[0]) {
                 j->reads_verdict = true;
                 j->command = command_free(j->command);

@@ -22,6 +22,7 @@ struct roll_options {
         int64_t probe_slack_ms, probe_ms;
         /* by commands on hosts */
         const char *host_command, *restart, *stop, *start, *between, *verdict;
+        const char *record_file; /* this host's stop record, which replaces `verdict`; or NULL */
         /* by the pods of a StatefulSet */
         const char *statefulset, *namespace, *kube_server, *kube_token_file, *kube_ca_file;
         const char *kubeconfig, *context, *job;

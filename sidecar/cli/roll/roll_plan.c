@@ -69,6 +69,7 @@ static json_t *get(struct planning *p, struct driver_request request)
 
 static int look(struct planning *p, const struct sidecar_config *config)
 {
+        const char *verb = p->o->is_local ? "restart" : "roll";
         int r;
 
         r = loop_new("roll", &p->loop);
@@ -81,11 +82,11 @@ static int look(struct planning *p, const struct sidecar_config *config)
         if (r < 0)
                 return refuse(CLI_FAILED, "%s", strerrordesc_np(-r));
         if (!p->look.answered)
-                return refuse(CLI_UNAVAILABLE, "no response from a controller (last: %s)",
-                              roll_watch_trouble(p->watch));
+                return cli_fail(CLI_UNAVAILABLE, verb, "no response from a controller (last: %s)",
+                                roll_watch_trouble(p->watch));
         /* Its brokers and this release's would not protect each other's stops. */
         if (config->broker_kind == BROKER_STEPDOWN && p->look.outdated)
-                return refuse(CLI_RISK, OUTDATED_TEXT "; " OUTDATED_FIX);
+                return cli_fail(CLI_RISK, verb, OUTDATED_TEXT "; " OUTDATED_FIX);
         return CLI_OK;
 }
 

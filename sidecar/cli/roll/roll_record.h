@@ -15,6 +15,7 @@ struct roll_note { /* of one broker, for people; times in milliseconds, ROLL_UNK
         char pod[64];        /* uid of the pod that has to go; "" */
         char verdict[64];    /* of its stop, as its host recorded it; "" */
         bool is_unprotected; /* its stop; not kept on disk */
+        bool has_record;     /* the host's record of its stop has been read; likewise */
         int32_t moved;       /* leaderships */
         int64_t drain_ms, away_ms, behind_ms;
         int64_t stall_ms; /* the longest wait of a write of the probe; 0: not measured */

@@ -22,10 +22,12 @@
 #include "cli/roll/roll_failover_core.h"
 #include "cli/roll/roll_probe.h"
 #include "cli/roll/roll_watch.h"
+#include "cli/roll/wait_news_core.h"
 #include "drain/forecaster.h"
 
 #define LOOK_MS          250
 #define REFRESH_MS       1000
+#define SLOW_STOP_MS     15000
 #define FORECAST_LINE_MS 60000
 
 struct run {
@@ -50,7 +52,7 @@ struct run {
         enum roll_phase told[ROLL_BROKERS_MAX];
         enum roll_trouble told_trouble;
         bool told_failover;
-        enum stop_cause told_cause;
+        struct wait_news told_wait;
         int64_t away_since[ROLL_BROKERS_MAX], back_since[ROLL_BROKERS_MAX];
 };
 
@@ -175,6 +177,9 @@ static const char *phase_text(const struct run *run, const struct roll_broker *b
         if (b->undrainable && (b->phase == ROLL_RESTARTING || b->phase == ROLL_STOPPING))
                 return b->phase == ROLL_STOPPING ? "not registered; stopping without a drain"
                                                  : "not registered; restarting without a drain";
+        if (run->setup->config->broker_kind == BROKER_KAFKA && roll_is_away(b) && undrained[b->phase] &&
+            roll_record_note(run->record, b->id)->is_unprotected)
+                return b->phase == ROLL_STOPPING ? "stopping" : "restarting";
         if (run->setup->config->broker_kind == BROKER_KAFKA && undrained[b->phase])
                 return undrained[b->phase];
         return texts[b->phase];
@@ -208,7 +213,8 @@ static void tell_trouble(struct run *run)
         if (is_planned && !run->told_failover)
                 tell(run, ROLL_UNKNOWN, ROLL_FAILOVER_TEXT);
         run->told_failover = is_planned;
-        if (run->told_failover || roll->trouble == run->told_trouble)
+        /* The restart of one broker is never paused: its only trouble is why it ends. */
+        if (run->told_failover || roll->trouble == run->told_trouble || run->setup->options->is_local)
                 return;
         run->told_trouble = roll->trouble;
         roll_describe_trouble(roll, text, sizeof(text));
@@ -317,9 +323,7 @@ static void on_drain(int32_t id, const struct stop_status *st, void *userdata)
         char line[DRAIN_LINE_SIZE];
 
         /* A roll's own check has said what it waits for, but a restart waits in its drain. */
-        if (run->setup->options->is_local && drain_phase_is_waiting(st->state) &&
-            st->ruling.cause != run->told_cause) {
-                run->told_cause = st->ruling.cause;
+        if (run->setup->options->is_local && wait_news_is_due(&run->told_wait, st)) {
                 drain_status_line(st, line, sizeof(line));
                 tell(run, id, line);
         }
@@ -482,6 +486,20 @@ static void show_forecast(struct run *run, int32_t id)
         tell(run, id, text);
 }
 
+/* The unit's hook checks the stop again, and may then wait without a limit. */
+static void mention_slow_stop(struct run *run)
+{
+        const struct roll *roll = &run->record->roll;
+
+        for (int32_t i = 0; i < roll->n; i++)
+                if (roll->brokers[i].job == ROLL_JOB_RESTART &&
+                    clock_mono_ms() - run->away_since[i] >= SLOW_STOP_MS)
+                        on_say(roll->brokers[i].id,
+                               "systemctl has not returned yet; stepdown drain --status shows whether the "
+                               "stop waits",
+                               run);
+}
+
 static int on_refresh(struct loop *l, void *userdata)
 {
         struct run *run = userdata;
@@ -498,6 +516,8 @@ static int on_refresh(struct loop *l, void *userdata)
                 run->told_forecast = FORECAST_NONE;
         if (i == roll->n && next && next->phase == ROLL_WAITING && next->attempts > 0)
                 (void)take_forecast(run, FORECAST_FOR_STOP, next->id); /* its check has failed */
+        if (run->setup->options->is_local)
+                mention_slow_stop(run);
         roll_show_table(run->setup->show, run->record);
         return 0;
 }
