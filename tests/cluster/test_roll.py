@@ -214,6 +214,19 @@ class Roll(ClusterCase):
         drains = [self.drain_status(b.id)["state"] for b in self.cluster.brokers]
         self.assertEqual(drains, ["none"] * 3)
 
+    def test_the_first_sigterm_undoes_the_drain(self):
+        before, go = self.lives(), self.dir / "fail"
+        go.unlink(missing_ok=True)
+        self.addCleanup(go.touch)
+        p = self.begin("--restart", f"until [ -e {go} ]; do sleep 0.1; done; false")
+        (drained,) = c.wait_for("a broker is drained", lambda: [i for i, at in self.phases().items() if at == "restarting"])
+        self.assertEqual(self.drain_status(drained)["state"], "drained")
+        p.terminate()
+        self.assertTrue(any("interrupted" in line for line in p.stdout))
+        go.touch()
+        self.assertEqual(p.wait(90), 75, p.stdout.read())
+        self.assertEqual((self.drain_status(drained)["state"], self.lives()), ("none", before))
+
     @unittest.skipUnless(os.geteuid() == 0, "changes its user")
     def test_as_another_user_it_still_keeps_roots_record_and_runs_roots_commands(self):
         config = Path(self.enterContext(tempfile.TemporaryDirectory())) / "sidecar.yaml"
@@ -370,6 +383,16 @@ class Roll(ClusterCase):
         # A broker may hear later than the controller that it is in sync: then the next one is refused, too, and asked for again.
         self.assertEqual(sorted(name for name, status in kube.evictions if status == 201), [f"broker-{i}" for i in sorted(before)])
         self.assertIn("disruption budget", text)
+
+    def test_a_new_job_undoes_only_the_drain_of_an_earlier_job(self):
+        kube, args = self.kube()
+        kube.job = "roll-2"
+        self.addCleanup(self.undo, 1)
+        for reason, state in ("rolling restart 1: job roll-1", "none"), ("rolling restart 2: by hand", "drained"):
+            c.wait_for("the drain begins", lambda why=reason: self.drain(1, reason=why, requested_by="stepdown roll")[0] == 200)
+            self.wait_drained(1)
+            r = self.roll(*args, "--delete", "--job", kube.job)
+            self.assertEqual((r.returncode, self.drain_status(1)["state"]), (0, state), r.stdout + r.stderr)
 
     def test_all_pods_includes_a_current_one_whose_broker_was_not_registered(self):
         """The fake's pods share an address, so the plan for such a pod comes from an edited state file."""

@@ -1,6 +1,8 @@
 """The sidecar beside three Apache Kafka 4.4 nodes, from the first query to a restart of all at once."""
 
 import json
+import os
+import subprocess
 
 import cluster as c
 from kafka_load import KafkaLoad
@@ -40,3 +42,26 @@ class Restart(StockKafkaCase):
                               [(1, "cleared"), (2, "drained"), (3, "cleared")])
         for later, earlier in zip(history, history[1:], strict=False):
             self.assertGreaterEqual(later["started_ms"], earlier["ended_ms"])
+
+    def test_stepdown_restart_leaves_the_leaders_to_sigterm(self):
+        """An election drops the acks=1 records that the successor lacks, so only Kafka's own shutdown moves leaders."""
+        self.cluster.use_sidecars()
+        self.settle()
+        node, orders = self.cluster[1], self.cluster.orders()
+        leaders, systemctl = self.leaders(node), node.dir / "bin" / "systemctl"
+        systemctl.parent.mkdir()
+        systemctl.write_text(f"#!/bin/sh\ncd {node.dir}; touch signalled; until [ -e started ]; do sleep 0.1; done\n")
+        systemctl.chmod(0o755)
+        self.addCleanup((node.dir / "started").touch)
+        command = subprocess.Popen(
+            node.cli("restart"), env=os.environ | {"PATH": f"{systemctl.parent}:{os.environ['PATH']}"},
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        self.addCleanup(command.kill)
+        c.wait_for("the unit is restarted", lambda: (node.dir / "signalled").exists() or command.poll() is not None)
+        self.assertIsNone(command.poll())
+        self.assertGreater(leaders, 0)
+        self.assertEqual((self.leaders(node), self.cluster.orders()), (leaders, orders))
+        self.assertEqual(node.restart_unit()["verdict"], "cleared")
+        (node.dir / "started").touch()
+        output = command.communicate(timeout=300)[0]
+        self.assertEqual(command.returncode, 0, output)

@@ -16,6 +16,8 @@ import time
 
 import cluster as c
 
+JOBS = "/apis/batch/v1/namespaces/ns/jobs"
+
 
 class FakeKube(http.server.ThreadingHTTPServer):
     daemon_threads = True
@@ -28,6 +30,7 @@ class FakeKube(http.server.ThreadingHTTPServer):
         self.revoke_before_eviction = None  # the token that is valid from the next eviction request on
         self.cluster, self.token, self.strategy = cluster, token, strategy
         self.revision = "broker-1"
+        self.job = None  # the name of the chart's Job for this revision
         self.stale_reads = 0  # this many reads of the StatefulSet still return its first status
         self.lock = threading.Lock()
         self.uids = itertools.count(1)
@@ -85,11 +88,12 @@ class FakeKube(http.server.ThreadingHTTPServer):
     def set_json(self):
         generation, revision = (1, "broker-1") if self.stale_reads else (2, self.revision)
         self.stale_reads -= self.stale_reads > 0
+        notes = {"stepdown/roll-job": self.job} if self.job else {}
         return {
             "kind": "StatefulSet",
-            "metadata": {"name": "broker", "uid": "set-1", "generation": 2},
+            "metadata": {"name": "broker", "uid": "set-1", "generation": 2, "annotations": notes},
             "spec": {"updateStrategy": {"type": self.strategy}, "selector": {"matchLabels": {"app": "broker"}},
-                     "template": {"metadata": {}, "spec": {}},
+                     "template": {"metadata": {"annotations": notes}, "spec": {}},
                      "replicas": len(self.cluster.brokers), "ordinals": {"start": self.cluster.brokers[0].id}},
             "status": {"updateRevision": revision, "observedGeneration": generation},
         }
@@ -163,6 +167,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         path, _, query = self.path.partition("?")
         if path == "/apis/apps/v1/namespaces/ns/statefulsets/broker":
             return self.answer(200, self.server.set_json())
+        if path == f"{JOBS}/{self.server.job}":
+            return self.answer(200, {"kind": "Job", "metadata": {}})
         pods = "/api/v1/namespaces/ns/pods"
         with self.server.lock:
             if path == pods and query == "labelSelector=app%3Dbroker":
@@ -173,7 +179,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         return self.refuse(404, f'"{path}" not found')
 
     def remove(self):
-        body = json.loads(self.rfile.read(int(self.headers["Content-Length"] or 0)))
+        body = json.loads(self.rfile.read(int(self.headers["Content-Length"] or 0)) or "{}")
+        if self.path.startswith(JOBS):  # no other Job exists
+            return self.admitted() and self.answer(200, {"items": []})
         if self.path.endswith("/pods?dryRun=All"):
             return self.admitted() and self.refuse(409, "already exists")
         self.server.token = self.server.revoke_before_eviction or self.server.token
@@ -188,7 +196,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.answer(status, {"kind": "Status", "status": "Success"})
         return self.refuse(status, message)
 
-    do_POST = do_DELETE = remove
+    do_POST = do_DELETE = do_PATCH = remove
 
     def log_message(self, *_):
         pass
