@@ -241,12 +241,11 @@ static bool is_deleted(struct api_session *s)
         struct security_store *store = s->users.userdata;
         uint32_t version =
                 store && (SASL_SCRAM_BITS & 1U << s->mechanism) ? security_store_users_version(store) : 0;
-        struct scram_credential credential;
 
         if (version == s->users_version)
                 return false;
-        if (!security_store_find_scram(store, s->identity.principal.data + strlen("User:"), s->mechanism,
-                                       &credential))
+        if (security_store_has_deleted(store, s->identity.principal.data + strlen("User:"), s->mechanism,
+                                       s->users_version))
                 return true;
         s->users_version = version;
         return false;
@@ -282,6 +281,8 @@ static int16_t begin_exchange(struct api_request *r, int mechanism)
         s->mechanism = (enum sasl_mechanism)mechanism;
         s->users =
                 (struct sasl_users){r->listener->plain_jaas, security_store_find_scram, r->api->env.security};
+        if (SASL_SCRAM_BITS & 1U << mechanism && r->api->env.security)
+                s->users_version = security_store_users_version(r->api->env.security);
         if (mechanism != SASL_OAUTHBEARER) {
                 s->exchange = sasl_exchange_serve(s->mechanism, &s->users);
                 if (!s->exchange)

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 
 #include "base/clock.h"
 #include "base/slog.h"
@@ -33,6 +34,7 @@ struct security_store {
         struct acl_set acls;
         bool acls_are_partial;
         json_t *users;
+        json_t *deletions; /* by "MECHANISM NAME", the users_version that last deleted it */
 
         pthread_mutex_t quota_lock; /* the members below */
         struct quota_set quotas;
@@ -77,6 +79,27 @@ static int reload_acls(struct security_store *s)
         return r;
 }
 
+/* Under the lock. Out of memory, the user's absence still closes its connections. */
+static void note_deletions(struct security_store *s, json_t *old)
+{
+        const char *name;
+        json_t *settings;
+
+        s->deletions = s->deletions ?: json_object();
+        json_object_foreach(old, name, settings)
+        {
+                for (enum sasl_mechanism m = SASL_SCRAM_SHA_256; m <= SASL_SCRAM_SHA_512; m++)
+                        if (json_object_get(settings, sasl_mechanism_names[m]) &&
+                            !json_object_get(json_object_get(s->users, name), sasl_mechanism_names[m])) {
+                                char key[RECORD_PATH_SIZE];
+
+                                (void)snprintf(key, sizeof(key), "%d %s", m, name);
+                                (void)json_object_set_new_nocheck(s->deletions, key,
+                                                                  json_integer(s->users_version));
+                        }
+        }
+}
+
 static int reload_users(struct security_store *s)
 {
         json_auto_t *fresh = NULL;
@@ -89,6 +112,7 @@ static int reload_users(struct security_store *s)
         pthread_rwlock_wrlock(&s->lock);
         s->users = TAKE_PTR(fresh);
         s->users_version++;
+        note_deletions(s, old);
         pthread_rwlock_unlock(&s->lock);
         json_decref(old);
         return 0;
@@ -169,7 +193,9 @@ static int load(struct security_store *s, enum mirror_scope scope, int (*reload)
                 loop_timer_arm(s->timer, RETRY_MS, 0);
         if (!is_needed)
                 return 0;
-        slog_warning("security-load-failed", "cannot load ACLs and credentials; retrying",
+        slog_warning("security-load-failed",
+                     "cannot load ACLs and credentials; retrying; if access is denied, check "
+                     "zookeeper.digest.file",
                      SL_STR("why", sync_r < 0 ? sync.why : why_unloaded(r)), SL_ERR(r));
         return r;
 }
@@ -325,6 +351,7 @@ struct security_store *security_store_free(struct security_store *s)
         zk_admin_close(s->admin);
         acl_set_done(&s->acls);
         json_decref(s->users);
+        json_decref(s->deletions);
         quota_set_done(&s->quotas);
         quota_usage_done(&s->usage);
         free(s);
@@ -381,6 +408,21 @@ struct quota_verdict security_store_charge(struct security_store *s, const struc
         verdict = quota_charge(&s->quotas, &s->usage, c, bytes, clock_mono_ms());
         pthread_mutex_unlock(&s->quota_lock);
         return verdict;
+}
+
+bool security_store_has_deleted(struct security_store *s, const char *user, enum sasl_mechanism m,
+                                uint32_t since_version)
+{
+        struct scram_credential credential;
+        char key[RECORD_PATH_SIZE];
+        bool deleted;
+
+        (void)snprintf(key, sizeof(key), "%d %s", m, user);
+        pthread_rwlock_rdlock(&s->lock);
+        deleted = !users_find(s->users, wire_str(user), m, &credential) ||
+                  json_integer_value(json_object_get(s->deletions, key)) > since_version;
+        pthread_rwlock_unlock(&s->lock);
+        return deleted;
 }
 
 bool security_store_find_scram(void *store, const char *user, enum sasl_mechanism m,

@@ -28,6 +28,9 @@ int32_t security_store_allowed(struct security_store *s, const struct acl_identi
 bool security_store_allows_some_write(struct security_store *s, const struct acl_identity *who);
 uint32_t security_store_acl_version(struct security_store *s);
 uint32_t security_store_users_version(struct security_store *s); /* takes no lock; 0 before the first load */
+/* Whether the credential was deleted after that version, even if it has been created again. */
+bool security_store_has_deleted(struct security_store *s, const char *user, enum sasl_mechanism m,
+                                uint32_t since_version);
 bool security_store_find_scram(void *store, const char *user, enum sasl_mechanism m,
                                struct scram_credential *ret);
 

@@ -98,7 +98,11 @@ class Logins(ClusterCase):
         self.cluster.create_topic("salaries", 1, 1)
         produce("before")
         (leaver, _), (_, stayer_output) = consumer_of("leaver"), consumer_of("stayer")
+        leaver.send_signal(signal.SIGSTOP)  # its connection is idle until the user exists again
         self.cluster.must("users", "delete", "leaver")
+        (self.dir / "other").write_text("another password")
+        self.cluster.must("users", "set", "leaver", "--password-file", self.dir / "other")
+        leaver.send_signal(signal.SIGCONT)
         self.assertNotEqual(leaver.wait(90), 0)
         produce("after")
         c.wait_for("the other still reads", lambda: "after" in stayer_output.read_text())
