@@ -111,10 +111,13 @@ static bool deserves_way(const struct leader *l, const struct leader_replica *r,
         bool gains_alone = lap->written < lap->copied - lap->copied / 10;
         /* The producers pay for twice as long as a lap takes, so that must be bounded. */
         bool is_too_far = took_ms > l->lag_max_ms;
+        /* Its link is idle for a moment when it changes connections, just after it has left the ISR as slow.
+         */
+        bool is_slow = leader_is_outpaced(l, r) || (r->link && r->link->slow_ms > 0);
 
         /* The partition does not miss a new replica, which may be throttled. A slow follower would hold the
          * producers to its own pace, first here and then in the ISR. */
-        return !r->in_isr && !r->added && !leader_is_outpaced(l, r) && !gains_alone && !is_too_far;
+        return !r->in_isr && !r->added && !is_slow && !gains_alone && !is_too_far;
 }
 
 void write_window_on_lap(struct write_window *w, const struct leader *l, int32_t follower_id,

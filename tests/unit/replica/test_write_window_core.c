@@ -303,8 +303,22 @@ static void with_few_requests_in_flight_only_ageing_records_show_that_a_follower
                 }
                 assert_int_equal(proposes(), queues);
                 assert_int_equal(is_reported(3), queues);
-                assert_int_equal(pressure_of_batch(&ages, -1, began_ms, true), PRESSURE_WAITS);
                 assert_int_equal(pressure_of_batch(&ages, 1, began_ms, false), PRESSURE_NONE);
+        }
+}
+
+static void old_events_among_or_after_fresh_ones_are_no_queue(void **state)
+{
+        struct record_ages mixed = {0}, replayed = {0}, untimed = {0};
+
+        (void)state;
+        for (int64_t t = 0, real_ms = 100000000; t < 60000; t += 100, real_ms += 100) {
+                assert_int_equal(pressure_of_batch(&mixed, real_ms - (t % 500 ? t : 0), real_ms, true),
+                                 PRESSURE_WAITS);
+                assert_int_equal(
+                        pressure_of_batch(&replayed, real_ms - (t > 9000 ? 10000 : 0), real_ms, true),
+                        PRESSURE_WAITS);
+                assert_int_equal(pressure_of_batch(&untimed, -1, real_ms, true), PRESSURE_WAITS);
         }
 }
 
@@ -432,12 +446,16 @@ static void only_a_follower_that_keeps_pace_slows_the_producers_down(void **stat
         expect_full_speed(LAG_MAX_MS + 5000, 10, 4 * LAG_MAX_MS); /* it is too far behind */
 }
 
-static void producers_make_no_way_for_a_replica_that_is_being_added(void **state)
+static void producers_make_no_way_for_a_replica_that_is_being_added_or_was_just_slow(void **state)
 {
         (void)state;
         assert_int_equal(lead(2, 500), 0);
         l.replicas[2].added = true;
         assert_true(run_saturated(10, 20000) >= 20000 / FETCH_MS * 10);
+
+        assert_int_equal(lead(2, 500), 0);
+        links_get(&links, 3)->slow_ms = LAG_MAX_MS;
+        assert_true(run_saturated(10, 10000) >= 10000 / FETCH_MS * 10);
 }
 
 static void producers_that_are_not_held_back_never_wait_for_an_outsider(void **state)
@@ -515,8 +533,9 @@ int main(void)
                 cmocka_unit_test(a_sole_follower_leaves_only_if_it_is_very_slow_or_has_slowed_down),
                 cmocka_unit_test(
                         with_few_requests_in_flight_only_ageing_records_show_that_a_follower_holds_them_back),
+                cmocka_unit_test(old_events_among_or_after_fresh_ones_are_no_queue),
                 cmocka_unit_test(a_follower_that_has_stopped_outpaces_no_other),
-                cmocka_unit_test(producers_make_no_way_for_a_replica_that_is_being_added),
+                cmocka_unit_test(producers_make_no_way_for_a_replica_that_is_being_added_or_was_just_slow),
                 cmocka_unit_test(a_follower_that_has_resumed_its_session_is_not_absent),
                 cmocka_unit_test(followers_stay_if_they_are_similarly_slow_or_needed),
                 cmocka_unit_test(a_distant_follower_is_not_slow_and_gets_a_larger_window),
