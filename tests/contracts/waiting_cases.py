@@ -45,7 +45,7 @@ class Queue:
             self.wait("the next broker stops", lambda: self.cluster.result(3) or self.cluster.result(1))
             self.assert_keep_waiting([1], 0)
             self.assert_protected(3)
-            self.wait_status(1, "position 1 of 1 in the queue, about ")
+            self.wait_status(1, "position 1 of 1 in the queue")
             self.assert_keep_waiting([1], queued + deadline_s - time.monotonic())
             self.release_start(3)
             self.assertGreater(self.assert_protected(1)["seconds"], deadline_s)
