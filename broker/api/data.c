@@ -11,7 +11,6 @@
 #include "api/session.h"
 #include "api/throttle.h"
 #include "api/transactions.h"
-#include "base/clock.h"
 #include "log/cache_load.h"
 #include "log/segment.h"
 #include "replica/metadata_cache.h"
@@ -21,7 +20,6 @@
 #include "wire/list_offsets.h"
 #include "wire/offset_for_leader_epoch.h"
 #include "wire/produce.h"
-#include "wire/record_batch.h"
 
 static void reply_with(struct api_request *r, struct replica_response *res)
 {
@@ -234,25 +232,11 @@ static bool is_paced_by_followers(struct api_request *r)
         return req->acks == -1 && !api_is_relay(r);
 }
 
-static int64_t first_batch_timestamp(const struct produce_request *req)
-{
-        const struct produce_request_topic *t = req->topic_data.items;
-        struct wire_bytes records = req->topic_data.n > 0 && t->partition_data.n > 0
-                                            ? t->partition_data.items->records
-                                            : WIRE_NULL_BYTES;
-        struct record_batch b;
-
-        return records.len > 0 && record_batch_parse(records.data, (size_t)records.len, &b) == 0
-                       ? b.max_timestamp
-                       : -1;
-}
-
 static enum pressure pressure_of(const struct api_request *r)
 {
-        enum pressure own = pressure_of_batch(&r->session->ages, first_batch_timestamp(r->body),
-                                              clock_real_ms(), net_request_waits_constantly(r->net));
-
-        return net_request_meets_congestion(r->net) ? PRESSURE_QUEUE : own;
+        if (net_request_meets_congestion(r->net))
+                return PRESSURE_QUEUE;
+        return net_request_waits_constantly(r->net) ? PRESSURE_WAITS : PRESSURE_NONE;
 }
 
 static void drop_paced_input(void *userdata)

@@ -5,7 +5,6 @@
 #include "api/remedy/client_library_core.h"
 #include "api/request.h"
 #include "auth/sasl.h"
-#include "replica/pressure_core.h"
 
 enum session_state { SESSION_NEW, SESSION_EXCHANGING, SESSION_EXCHANGING_RAW, SESSION_AUTHENTICATED };
 
@@ -24,7 +23,6 @@ struct api_session {
         _Atomic bool fetch_metered;     /* a quota has applied to one of its fetches */
         atomic_bool paused_silent;      /* a quota has paused a Produce with acks=0 */
         _Atomic int n_silent;           /* Produce requests with acks=0 that have not ended */
-        struct record_ages ages;        /* of its writes with acks=all */
         bool produces_in_turn;          /* one of them has outlasted its handler; connection's loop */
         atomic_bool has_validated;      /* it is a consumer's: admin clients send no OffsetForLeaderEpoch */
         _Atomic enum client_library library; /* as its ApiVersions request names it */

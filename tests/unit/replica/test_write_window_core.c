@@ -278,47 +278,20 @@ static void a_sole_follower_leaves_only_if_it_is_very_slow_or_has_slowed_down(vo
         }
 }
 
-static void with_few_requests_in_flight_only_ageing_records_show_that_a_follower_holds_them_back(void **state)
+static void a_slow_follower_leaves_only_if_writes_queue(void **state)
 {
-        static const int64_t began_ms = 100000000, first_ages_ms[] = {0, 3600000, -60000};
-
         (void)state;
-        for (size_t i = 0; i < 2 * ARRAY_SIZE(first_ages_ms); i++) {
-                const bool queues = i % 2;
-                struct record_ages ages = {0};
-
+        for (enum pressure pressure = PRESSURE_NONE; pressure <= PRESSURE_QUEUE; pressure++) {
                 assert_int_equal(lead(3, 0), 0);
                 for (; now_ms < 4 * LAG_MAX_MS && !proposes(); now_ms += FETCH_MS) {
-                        int64_t age_ms =
-                                first_ages_ms[i / 2] + MIN(now_ms / 2, queues ? INT64_C(3000) : INT64_C(500));
-
-                        write_window_on_pressure(
-                                &w,
-                                pressure_of_batch(&ages, began_ms + now_ms - age_ms, began_ms + now_ms, true),
-                                now_ms);
+                        write_window_on_pressure(&w, pressure, now_ms);
                         if (l.leo - l.hw < 20)
                                 append(10, BATCH);
                         copy_every(2, FETCH_MS);
                         copy_every(3, 1000);
                 }
-                assert_int_equal(proposes(), queues);
-                assert_int_equal(is_reported(3), queues);
-                assert_int_equal(pressure_of_batch(&ages, 1, began_ms, false), PRESSURE_NONE);
-        }
-}
-
-static void old_events_among_or_after_fresh_ones_are_no_queue(void **state)
-{
-        struct record_ages mixed = {0}, replayed = {0}, untimed = {0};
-
-        (void)state;
-        for (int64_t t = 0, real_ms = 100000000; t < 60000; t += 100, real_ms += 100) {
-                assert_int_equal(pressure_of_batch(&mixed, real_ms - (t % 500 ? t : 0), real_ms, true),
-                                 PRESSURE_WAITS);
-                assert_int_equal(
-                        pressure_of_batch(&replayed, real_ms - (t > 9000 ? 10000 : 0), real_ms, true),
-                        PRESSURE_WAITS);
-                assert_int_equal(pressure_of_batch(&untimed, -1, real_ms, true), PRESSURE_WAITS);
+                assert_int_equal(proposes(), pressure == PRESSURE_QUEUE);
+                assert_int_equal(is_reported(3), pressure == PRESSURE_QUEUE);
         }
 }
 
@@ -531,9 +504,7 @@ int main(void)
                 cmocka_unit_test(a_slow_follower_is_reported_and_then_leaves_the_isr),
                 cmocka_unit_test(a_follower_that_has_left_as_slow_neither_rejoins_nor_holds_the_producers),
                 cmocka_unit_test(a_sole_follower_leaves_only_if_it_is_very_slow_or_has_slowed_down),
-                cmocka_unit_test(
-                        with_few_requests_in_flight_only_ageing_records_show_that_a_follower_holds_them_back),
-                cmocka_unit_test(old_events_among_or_after_fresh_ones_are_no_queue),
+                cmocka_unit_test(a_slow_follower_leaves_only_if_writes_queue),
                 cmocka_unit_test(a_follower_that_has_stopped_outpaces_no_other),
                 cmocka_unit_test(producers_make_no_way_for_a_replica_that_is_being_added_or_was_just_slow),
                 cmocka_unit_test(a_follower_that_has_resumed_its_session_is_not_absent),
