@@ -44,8 +44,9 @@ static const char *why_not_ready(const struct broker_answer *b, int32_t wanted)
 
 static void answer_ready(struct http_request *r, const char *why)
 {
-        if (why)
-                http_reply_error(r, MHD_HTTP_SERVICE_UNAVAILABLE, "not_ready", why);
+        if (why) /* it can name a partition */
+                http_reply_error(r, MHD_HTTP_SERVICE_UNAVAILABLE, "not_ready",
+                                 r->may_read ? why : "the broker is not ready; send the token to see why");
         else
                 http_reply_json(r, MHD_HTTP_OK, json_pack("{s:s}", "status", "ready"));
 }
@@ -134,7 +135,8 @@ static void get_protection(struct http_request *r)
 
         if (f)
                 http_reply_json(r, findings_are_protected(f) ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE,
-                                findings_to_json(f));
+                                r->may_read ? findings_to_json(f)
+                                            : json_pack("{s:b}", "protected", findings_are_protected(f)));
         else
                 http_reply_error(r, MHD_HTTP_SERVICE_UNAVAILABLE, "not_examined",
                                  "the first examination has not finished");
@@ -146,11 +148,11 @@ static void get_monitor(struct http_request *r)
 }
 
 static const struct http_route routes[] = {
-        {"GET", "/livez", false, get_livez},
-        {"GET", "/readyz", false, get_readyz},
-        {"GET", "/status", false, get_status},
-        {"GET", "/protection", false, get_protection},
-        {"GET", "/metrics", false, http_reply_metrics},
+        {"GET", "/livez", HTTP_OPEN, get_livez},
+        {"GET", "/readyz", HTTP_OPEN, get_readyz},
+        {"GET", "/status", HTTP_READS, get_status},
+        {"GET", "/protection", HTTP_OPEN, get_protection},
+        {"GET", "/metrics", HTTP_OPEN, http_reply_metrics},
         MONITOR_ROUTES(get_monitor),
 };
 
@@ -158,7 +160,19 @@ static const struct http_route routes[] = {
 
 static struct http_files files_of(const struct sidecar_config *c)
 {
-        return (struct http_files){.prefix = "http", .cert = c->http_cert_file, .key = c->http_key_file};
+        /* The stand-alone gate has a token already, and no admin API. */
+        bool has_own = sidecar_is_gate(c) && !c->admin_token_file[0];
+
+        return (struct http_files){.prefix = "http",
+                                   .cert = c->http_cert_file,
+                                   .key = c->http_key_file,
+                                   .token = has_own ? c->gate_token_file : c->admin_token_file};
+}
+
+/* What the sidecar needs credentials to read, it must not pass on to a client without any. */
+static bool is_closed(const struct sidecar_config *c)
+{
+        return c->admin_token_file[0] || c->admin_cert_file[0] || c->client_properties[0];
 }
 
 int probes_check(const struct sidecar_config *config, char **ret_error)
@@ -179,6 +193,7 @@ int probes_new(struct loop *loop, const struct sidecar_config *config, struct dr
                 .routes = routes,
                 .n_routes = ARRAY_SIZE(routes),
                 .files = files_of(config),
+                .closed = is_closed(config),
         };
         struct driver_config driver = sidecar_config_driver(config);
         char host[256];

@@ -41,6 +41,13 @@ void admin_reply_to_controller(struct http_request *r)
                                   (int)where.id));
 }
 
+static const char *cluster_id_of(void *admin)
+{
+        const struct admin *a = admin;
+
+        return a->env.cluster_id(a->env.userdata);
+}
+
 int admin_new(const struct admin_env *env, const struct admin_listener *at, struct admin **ret,
               char **ret_error)
 {
@@ -53,6 +60,8 @@ int admin_new(const struct admin_env *env, const struct admin_listener *at, stru
                 .routes = admin_routes,
                 .n_routes = admin_n_routes,
                 .files = at->files,
+                .closed = at->closed,
+                .cluster_id = cluster_id_of,
                 .allows_origin = admin_allows_origin,
         };
         int r;

@@ -46,6 +46,7 @@ struct admin_listener {
         const char *host;
         uint16_t port;           /* 0: the kernel's choice */
         int max_connections;     /* 0: the HTTP server's default */
+        bool closed;             /* see http_server_options */
         struct http_files files; /* TLS and token; copied */
 };
 

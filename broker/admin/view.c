@@ -11,24 +11,24 @@
 #define LARGE_AT_ONCE 4 /* answers of some hundred bytes a partition that are made or sent */
 
 const struct http_route admin_routes[] = {
-        {"PUT", "/v1/brokers/{id}/drain", true, admin_put_drain},
-        {"GET", "/v1/brokers/{id}/drain", false, admin_get_drain},
-        {"DELETE", "/v1/brokers/{id}/drain", true, admin_delete_drain},
-        {"PUT", "/v1/brokers/{id}/demotion", true, admin_put_demotion},
-        {"GET", "/v1/brokers/{id}/demotion", false, admin_get_demotion},
-        {"DELETE", "/v1/brokers/{id}/demotion", true, admin_delete_demotion},
-        {"GET", "/v1/brokers/{id}/check", false, admin_get_check},
-        {"GET", "/v1/brokers/{id}", false, admin_get_broker_info},
-        {"GET", "/v1/drains", false, admin_get_drains},
-        {"GET", "/v1/cluster", false, admin_get_cluster},
-        {"GET", "/v1/partitions", false, admin_get_partitions},
-        {"GET", "/v1/broker", false, admin_get_broker},
-        {"GET", "/livez", false, admin_get_livez},
-        {"GET", "/readyz", false, admin_get_readyz},
-        {"GET", "/metrics", false, http_reply_metrics},
-        {"GET", "/", false, admin_get_page},
-        {"GET", "/status.css", false, http_reply_status_style},
-        {"GET", "/status.js", false, http_reply_status_script},
+        {"PUT", "/v1/brokers/{id}/drain", HTTP_CHANGES, admin_put_drain},
+        {"GET", "/v1/brokers/{id}/drain", HTTP_READS, admin_get_drain},
+        {"DELETE", "/v1/brokers/{id}/drain", HTTP_CHANGES, admin_delete_drain},
+        {"PUT", "/v1/brokers/{id}/demotion", HTTP_CHANGES, admin_put_demotion},
+        {"GET", "/v1/brokers/{id}/demotion", HTTP_READS, admin_get_demotion},
+        {"DELETE", "/v1/brokers/{id}/demotion", HTTP_CHANGES, admin_delete_demotion},
+        {"GET", "/v1/brokers/{id}/check", HTTP_READS, admin_get_check},
+        {"GET", "/v1/brokers/{id}", HTTP_READS, admin_get_broker_info},
+        {"GET", "/v1/drains", HTTP_READS, admin_get_drains},
+        {"GET", "/v1/cluster", HTTP_READS, admin_get_cluster},
+        {"GET", "/v1/partitions", HTTP_READS, admin_get_partitions},
+        {"GET", "/v1/broker", HTTP_READS, admin_get_broker},
+        {"GET", "/livez", HTTP_OPEN, admin_get_livez},
+        {"GET", "/readyz", HTTP_OPEN, admin_get_readyz},
+        {"GET", "/metrics", HTTP_OPEN, http_reply_metrics},
+        {"GET", "/", HTTP_OPEN, admin_get_page},
+        {"GET", "/status.css", HTTP_OPEN, http_reply_status_style},
+        {"GET", "/status.js", HTTP_OPEN, http_reply_status_script},
 };
 const size_t admin_n_routes = ARRAY_SIZE(admin_routes);
 
@@ -287,7 +287,10 @@ void admin_get_readyz(struct http_request *r)
         const char *why = NULL;
 
         env->broker_status(&s, env->userdata);
-        (void)snprintf(fault, sizeof(fault), "%s: %s", health_state_name(s.health.state), s.health.cause);
+        if (!r->may_read) /* it can name a partition */
+                s.health.cause[0] = '\0';
+        (void)snprintf(fault, sizeof(fault), "%s%s%s", health_state_name(s.health.state),
+                       s.health.cause[0] ? ": " : "", s.health.cause);
         if (strcmp(s.state, "running") != 0)
                 why = s.state;
         else if (s.fenced)

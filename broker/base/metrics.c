@@ -61,6 +61,17 @@ void metric_set_rows(struct metric *m, struct buf *rows)
         pthread_mutex_unlock(&lock);
 }
 
+void metric_set_named_rows(struct metric *m, struct buf *rows, struct buf *summary)
+{
+        pthread_mutex_lock(&lock);
+        buf_done(&m->rows);
+        buf_done(&m->summary);
+        m->rows = buf_take(rows);
+        m->summary = buf_take(summary);
+        m->has_names = true;
+        pthread_mutex_unlock(&lock);
+}
+
 /* Replacing bad bytes could give two series the same labels, and Prometheus rejects invalid UTF-8. */
 int metrics_escape_label(const char *text, size_t len, struct buf *out)
 {
@@ -158,18 +169,20 @@ static int print_histogram(struct buf *out, const struct metric *m)
         return buf_printf(out, "\n%s_count%s%s%s %" PRId64 "\n", m->name, open, labels, close, count);
 }
 
-int metrics_print(struct buf *out)
+int metrics_print(bool with_names, struct buf *out)
 {
         const char *previous = "";
         int r = 0;
 
         pthread_mutex_lock(&lock);
         for (struct metric *m = registry; m && r == 0; m = m->next) {
+                const struct buf *rows = m->has_names && !with_names ? &m->summary : &m->rows;
+
                 if (strcmp(previous, m->name) != 0)
                         r = print_header(out, m);
                 previous = m->name;
                 if (r == 0 && m->type == METRIC_T_TABLE)
-                        r = buf_append(out, m->rows.data, m->rows.len);
+                        r = buf_append(out, rows->data, rows->len);
                 else if (r == 0)
                         r = m->type == METRIC_T_HISTOGRAM ? print_histogram(out, m) : print_value(out, m);
         }

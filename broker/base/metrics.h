@@ -31,6 +31,8 @@ struct metric {
         int64_t (*read)(void *userdata); /* the last two: safe on any thread; must not call into metrics */
         void *userdata;
         struct buf rows;
+        bool has_names;     /* the rows name topics or groups */
+        struct buf summary; /* replaces such rows for a client that may not read them */
         struct metric *next;
 };
 
@@ -58,6 +60,8 @@ static inline void metric_set(struct metric *m, int64_t v)
 void metric_observe_us(struct metric *m, int64_t us);
 /* Replaces all sample lines of a table. Takes over @rows. */
 void metric_set_rows(struct metric *m, struct buf *rows);
+/* The same for rows that name topics or groups. @summary names none, and is taken over too. */
+void metric_set_named_rows(struct metric *m, struct buf *rows, struct buf *summary);
 /* Appends @text as a label value. -EINVAL: it is not printable UTF-8; -ENOMEM. */
 int metrics_escape_label(const char *text, size_t len, struct buf *out) must_check;
-int metrics_print(struct buf *out) must_check; /* [any thread] */
+int metrics_print(bool with_names, struct buf *out) must_check; /* [any thread] */

@@ -500,6 +500,12 @@ static void check_admin(const struct broker_config *c, char **error)
         if (listener_parse_address(c->admin_listener, &l) < 0)
                 (void)config_problem(error, "admin.listener: '%s' is not of the form host:port",
                                      c->admin_listener);
+        /* ACLs would not stop a client from listing the topics there, or from draining a broker. */
+        if (is_set(c->authorizer) && !is_set(c->admin_token_file) && !is_set(c->admin_tls_client_ca_file))
+                (void)config_problem(
+                        error, "authorizer.class.name is set, but admin.listener is open to anyone: set "
+                               "admin.token.file to a file with a random token, first for all sidecars "
+                               "and then for the brokers, or set admin.tls.client.ca.file");
         if (c->admin_advertised[0] == '\0')
                 return;
         if (listener_parse_address(c->admin_advertised, &l) < 0)

@@ -90,18 +90,25 @@ int http_server_reload(struct http_server *s, char **ret_error)
         return 0;
 }
 
-bool http_may_change(struct exchange *x)
+bool http_permits(struct exchange *x, enum http_access access)
 {
         const union MHD_ConnectionInfo *i =
                 x->server->tls ? MHD_get_connection_info(x->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)
                                : NULL;
         struct http_secrets *secrets = current_secrets(x->server);
+        const char *authorization = x->authorization ?: http_header(&x->pub, MHD_HTTP_HEADER_AUTHORIZATION);
 
-        /* A secret manager sends no signal, and the token that it has replaced must stop working. */
-        http_secrets_renew_token(secrets, &x->server->options.files);
-        if (http_secrets_allow(secrets,
-                               x->authorization ?: http_header(&x->pub, MHD_HTTP_HEADER_AUTHORIZATION),
-                               i ? i->tls_session : NULL))
+        if (access == HTTP_OPEN)
+                return true;
+        /* Where anyone may use the Kafka listeners, only the operator's own token or CA restricts changes. */
+        if (!x->server->options.closed &&
+            (access == HTTP_READS || !http_secrets_ask_for_credentials(secrets)))
+                return true;
+        /* A secret manager sends no signal, and the token that it has replaced must stop working. A probe has
+         * no token, and so never waits for a disk. */
+        if (authorization)
+                http_secrets_renew_token(secrets, &x->server->options.files);
+        if (http_secrets_allow(secrets, authorization, i ? i->tls_session : NULL))
                 return true;
         x->challenge = http_secrets_has_token(secrets);
         return false;

@@ -79,7 +79,7 @@ int http_on_certificate(gnutls_session_t session, const gnutls_datum_t *ca, int 
                         const gnutls_pk_algorithm_t *algorithms, int n_algorithms, gnutls_pcert_st **chain,
                         unsigned *n_chain, gnutls_privkey_t *key);
 struct http_peer *http_peer_of(struct MHD_Connection *c); /* NULL: it is not counted */
-bool http_may_change(struct exchange *x);
+bool http_permits(struct exchange *x, enum http_access access);
 void http_drop_all_secrets(struct http_server *s);
 
 /* http_request.c */

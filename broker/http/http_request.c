@@ -141,7 +141,7 @@ void http_reply_metrics(struct http_request *r)
         struct buf b;
 
         buf_init(&b, 0);
-        if (metrics_print(&b) < 0) {
+        if (metrics_print(r->may_read, &b) < 0) {
                 buf_done(&b);
                 http_reply_error(r, MHD_HTTP_INTERNAL_SERVER_ERROR, "out_of_memory",
                                  "not enough memory to print the metrics");
@@ -194,6 +194,29 @@ static void reply_unknown(struct exchange *x)
         http_reply_error(&x->pub, MHD_HTTP_NOT_FOUND, "no_such_path", paths);
 }
 
+static void serve(struct exchange *x, const struct http_route *at)
+{
+        const struct http_server_options *o = &x->server->options;
+        bool permitted = http_permits(x, at->access);
+
+        x->pub.may_read = at->access == HTTP_OPEN ? http_permits(x, HTTP_READS) : permitted;
+        if (permitted)
+                at->handle(&x->pub);
+        else
+                http_reply_json(
+                        &x->pub, MHD_HTTP_UNAUTHORIZED,
+                        json_pack("{s:s, s:s, s:s*}", "error", "unauthorized", "message",
+                                  "this request requires the bearer token or a trusted client certificate",
+                                  "cluster_id", o->cluster_id ? o->cluster_id(o->owner) : NULL));
+}
+
+/* A browser asks in this way before it sends the token to another broker than the one of its page. */
+static bool is_preflight(const struct exchange *x)
+{
+        return strcmp(x->pub.method, "OPTIONS") == 0 && http_header(&x->pub, MHD_HTTP_HEADER_ORIGIN) &&
+               strstr(x->allow, "GET");
+}
+
 static void route(struct exchange *x)
 {
         const struct http_server_options *o = &x->server->options;
@@ -217,15 +240,12 @@ static void route(struct exchange *x)
                                x->allow[0] ? ", " : "", at->method, get ? ", HEAD" : "");
                 if (strcmp(at->method, r->method) != 0 && !(get && strcmp(r->method, "HEAD") == 0))
                         continue;
-                if (at->changes && !http_may_change(x))
-                        http_reply_error(
-                                r, MHD_HTTP_UNAUTHORIZED, "unauthorized",
-                                "this request requires the bearer token or a trusted client certificate");
-                else
-                        at->handle(r);
+                serve(x, at);
                 return;
         }
-        if (x->allow[0] != '\0')
+        if (is_preflight(x))
+                http_reply_text(r, MHD_HTTP_OK, "text/plain", &(struct buf){0});
+        else if (x->allow[0] != '\0')
                 http_reply_error(r, MHD_HTTP_METHOD_NOT_ALLOWED, "method_not_allowed",
                                  "method not allowed for this path");
         else
@@ -237,9 +257,11 @@ static void allow_origin(struct exchange *x, struct MHD_Response *resp)
         const struct http_server_options *o = &x->server->options;
         const char *origin = http_header(&x->pub, MHD_HTTP_HEADER_ORIGIN);
 
-        if (origin && o->allows_origin && strcmp(x->pub.method, "GET") == 0 &&
-            o->allows_origin(o->owner, origin))
-                (void)MHD_add_response_header(resp, MHD_HTTP_HEADER_ACCESS_CONTROL_ALLOW_ORIGIN, origin);
+        if (!origin || !o->allows_origin || !(strcmp(x->pub.method, "GET") == 0 || is_preflight(x)) ||
+            !o->allows_origin(o->owner, origin))
+                return;
+        (void)MHD_add_response_header(resp, MHD_HTTP_HEADER_ACCESS_CONTROL_ALLOW_ORIGIN, origin);
+        (void)MHD_add_response_header(resp, "Access-Control-Allow-Headers", MHD_HTTP_HEADER_AUTHORIZATION);
 }
 
 static void add_headers(struct exchange *x, struct MHD_Response *resp)
@@ -254,7 +276,7 @@ static void add_headers(struct exchange *x, struct MHD_Response *resp)
                 (void)MHD_add_response_header(resp, MHD_HTTP_HEADER_CONNECTION, "close");
         if (r->location)
                 (void)MHD_add_response_header(resp, MHD_HTTP_HEADER_LOCATION, r->location);
-        if (x->challenge)
+        if (x->challenge && x->status == MHD_HTTP_UNAUTHORIZED)
                 (void)MHD_add_response_header(resp, MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Bearer");
         if (x->status == MHD_HTTP_METHOD_NOT_ALLOWED)
                 (void)MHD_add_response_header(resp, MHD_HTTP_HEADER_ALLOW, x->allow);
@@ -308,7 +330,7 @@ static enum MHD_Result begin(struct exchange *x, const char *url, const char *me
         x->pub.method = method;
         if (take_path(x, url) < 0)
                 return MHD_NO;
-        if (x->server->options.authorized_body_bytes > 0 && http_may_change(x))
+        if (x->server->options.authorized_body_bytes > 0 && http_permits(x, HTTP_CHANGES))
                 buf_init(&x->pub.body, x->server->options.authorized_body_bytes);
         if (!length || (parse_int64(length, 0, INT64_MAX, &n) == 0 && (uint64_t)n <= x->pub.body.ceiling))
                 return MHD_YES;

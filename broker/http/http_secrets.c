@@ -318,10 +318,13 @@ void http_secrets_renew_token(struct http_secrets *s, const struct http_files *f
         free(previous);
 }
 
+bool http_secrets_ask_for_credentials(const struct http_secrets *s)
+{
+        return s->token || s->clients;
+}
+
 bool http_secrets_allow(const struct http_secrets *s, const char *authorization, gnutls_session_t session)
 {
-        if (!s->token && !s->clients)
-                return true;
         if (s->token && token_ok(s->token, authorization))
                 return true;
         return s->clients && session && certificate_ok(s->clients, session);

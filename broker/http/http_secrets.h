@@ -21,7 +21,9 @@ int http_secrets_present(const struct http_secrets *s, gnutls_session_t session,
 /* Reads the token's file again. If that has no valid token, as while it is written, the previous one stays.
  */
 void http_secrets_renew_token(struct http_secrets *s, const struct http_files *files);
-/* May this client change something? @authorization: its header, or NULL; @session: NULL without TLS. */
+/* Is there a token, or a CA of clients? */
+bool http_secrets_ask_for_credentials(const struct http_secrets *s);
+/* Has this client valid credentials? @authorization: its header, or NULL; @session: NULL without TLS. */
 bool http_secrets_allow(const struct http_secrets *s, const char *authorization, gnutls_session_t session);
 /* Is a bearer token asked for (RFC 6750)? */
 bool http_secrets_has_token(const struct http_secrets *s);

@@ -15,7 +15,7 @@
  *
  *             http_reply_json(r, MHD_HTTP_OK, json_pack("{s:s}", "hello", g->name));
  *     }
- *     static const struct http_route routes[] = {{"GET", "/hello", false, get_hello}};
+ *     static const struct http_route routes[] = {{"GET", "/hello", HTTP_OPEN, get_hello}};
  *
  *     struct http_server_options o = {.host = "", .port = 8443, .loop = loop, .owner = g, .routes = routes,
  *                                     .n_routes = ARRAY_SIZE(routes), .files = {.cert = "…", .key = "…"}};
@@ -36,9 +36,16 @@
 struct http_server;
 struct http_request;
 
+/* Credentials are the bearer token, or a trusted client certificate. */
+enum http_access {
+        HTTP_OPEN,    /* a probe or a static file; it shows names only if r->may_read */
+        HTTP_READS,   /* needs credentials if the server is closed */
+        HTTP_CHANGES, /* also needs them if an open server has any */
+};
+
 struct http_route {
         const char *method, *path; /* "{id}" stands for a number, given as r->id */
-        bool changes;              /* needs the token or a client certificate, when either is asked for */
+        enum http_access access;
         void (*handle)(struct http_request *r);
 };
 
@@ -49,7 +56,7 @@ struct http_files {
         const char *cert,
                 *key; /* PEM; with both of them the listener speaks TLS (1.2 and later), and only TLS */
         const char *client_ca; /* PEM: a client whose certificate one of these signed needs no token */
-        const char *token;     /* one line: the bearer token of routes that change something */
+        const char *token;     /* one line: the bearer token */
 };
 
 struct http_server_options {
@@ -58,6 +65,9 @@ struct http_server_options {
         int max_connections;          /* 0: 256 */
         size_t authorized_body_bytes; /* a higher limit for clients that may change things; 0: none */
         bool no_keep_alive;           /* close each connection after one response */
+        bool closed;                  /* reading needs credentials, and is impossible if `files` has none */
+        /* Tells a client without credentials which cluster's it needs; "": unknown. May be NULL. */
+        const char *(*cluster_id)(void *owner);
         /* A route that also accepts PATH/TOKEN, for clients that cannot send a header. NULL: none. */
         const char *token_path;
         struct loop *loop;
@@ -75,7 +85,8 @@ struct http_request {
         const char *method;
         const char *path; /* decoded, without the query */
         struct buf body;
-        int32_t id; /* the {id} of the route; -1: none */
+        int32_t id;    /* the {id} of the route; -1: none */
+        bool may_read; /* the client may learn what a route of HTTP_READS would tell it */
         /* for handlers to use */
         int64_t number;                          /* whatever they have to remember until the answer */
         void (*on_over)(struct http_request *r); /* called when the request is over, answered or not, on the

@@ -31,6 +31,8 @@ struct group_lag {
         int32_t n_waiting, n_series;
         bool with_members; /* which groups are being printed */
         struct buf lag_rows, member_rows;
+        int64_t largest_lag; /* of the groups with members; -1: none is known */
+        size_t n_members;
 };
 
 METRIC_TABLE(lag_metric, "stepdown_group_lag",
@@ -97,9 +99,12 @@ static void print_group(const struct group *g, void *userdata)
                 return;
         (void)!buf_printf(&l->member_rows, "%s{group=\"%s\"} %zu\n", members_metric.name, label.data,
                           group_size(g));
+        l->n_members += group_size(g);
         for (int32_t i = 0; i < g->n_topics; i++) {
                 int64_t lag = lag_of(l, g, g->topics[i]);
 
+                if (l->with_members)
+                        l->largest_lag = MAX(l->largest_lag, lag);
                 if (lag >= 0 && l->n_series++ < SERIES_MAX)
                         (void)!buf_printf(&l->lag_rows, "%s{group=\"%s\",topic=\"%s\"} %" PRId64 "\n",
                                           lag_metric.name, label.data, g->topics[i]->name.data, lag);
@@ -109,13 +114,20 @@ static void print_group(const struct group *g, void *userdata)
 /* Groups with members come first, so that abandoned ones cannot crowd them out. */
 static void publish(struct group_lag *l)
 {
+        struct buf largest_lag = {0}, all_members = {0};
+
         l->n_series = 0;
+        l->n_members = 0;
+        l->largest_lag = -1;
         l->with_members = true;
         group_coordinator_each(l->server->groups, print_group, l);
         l->with_members = false;
         group_coordinator_each(l->server->groups, print_group, l);
-        metric_set_rows(&lag_metric, &l->lag_rows);
-        metric_set_rows(&members_metric, &l->member_rows);
+        if (l->largest_lag >= 0)
+                (void)!buf_printf(&largest_lag, "%s %" PRId64 "\n", lag_metric.name, l->largest_lag);
+        (void)!buf_printf(&all_members, "%s %zu\n", members_metric.name, l->n_members);
+        metric_set_named_rows(&lag_metric, &l->lag_rows, &largest_lag);
+        metric_set_named_rows(&members_metric, &l->member_rows, &all_members);
         map_clear(l->topics);
         map_clear(l->leaders);
         arena_done(&l->arena);

@@ -446,6 +446,7 @@ static int listen_for_admin(struct server *s, int max_connections, char **ret_er
                       &(struct admin_listener){.host = at.host,
                                                .port = at.port,
                                                .max_connections = max_connections,
+                                               .closed = is_set(c->authorizer),
                                                .files = admin_files(c)},
                       &s->admin, ret_error);
         if (r < 0)

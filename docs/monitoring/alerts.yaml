@@ -34,8 +34,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.topic }}-{{ $labels.partition }} is offline until broker {{ $labels.awaited_broker }} returns"
-          description: Start that broker with its volumes, or accept data loss with `stepdown unclean-election --topic={{ $labels.topic }} --partition={{ $labels.partition }}`.
+          summary: "{{ with $labels.topic }}{{ . }}-{{ $labels.partition }}{{ else }}A partition{{ end }} is offline until broker {{ $labels.awaited_broker }} returns"
+          description: Start that broker with its volumes, or accept data loss with `stepdown unclean-election{{ with $labels.topic }} --topic={{ . }} --partition={{ $labels.partition }}{{ end }}`.
           runbook: docs/operating/recovery.md#a-partition-waits-for-a-broker
 
       - alert: StepdownTruncationRefused
@@ -482,7 +482,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} is falling behind on {{ $labels.topic }}"
+          summary: "{{ with $labels.group }}Group {{ . }} is falling behind on {{ $labels.topic }}{{ else }}A group is falling behind{{ end }}"
           description: Its consumers are slow or down. `stepdown groups describe` shows which.
           runbook: docs/operating/broker-runbooks.md#a-consumer-group-falls-behind
 

@@ -77,7 +77,7 @@ const struct config_row sidecar_config_rows[] = {
         {"admin.endpoints", CONFIG_STRING, AT(admin_endpoints), SIDECAR_ENDPOINT_DEFAULT,
          .help = "Admin listeners, the local broker first. Others are discovered from the cluster."},
         {"admin.token.file", CONFIG_STRING, AT(admin_token_file), "", .reloadable = true,
-         .help = "File with the bearer token for the admin API; empty: none is sent."},
+         .help = "File with the bearer token for the admin API, and for reading http.listener; empty: none."},
         {"admin.tls.ca.file", CONFIG_STRING, AT(admin_ca_file), "", .reloadable = true,
          .help = "PEM CA certificates for HTTPS admin listeners; empty: the system CAs."},
         {"admin.tls.cert.file", CONFIG_STRING, AT(admin_cert_file), "", .reloadable = true,
@@ -120,8 +120,8 @@ const struct config_row sidecar_config_rows[] = {
          .help = "Once a gate has not reached a controller or the API server for "
                  "no.controller.budget, fail (keep rejecting stops) or ignore (allow them unchecked)."},
         {"gate.token.file", CONFIG_STRING, AT(gate_token_file), "",
-         .help = "Stand-alone gate: file with the token that the API server must send, as in "
-                 "/v1/admissions/TOKEN. Required without gate.tls.client.ca.file."},
+         .help = "File with the token that the API server must append to the gate's path, as in "
+                 "/v1/evictions/TOKEN. The stand-alone gate requires it, or gate.tls.client.ca.file."},
         {"gate.probe.pod", CONFIG_STRING, AT(gate_probe_pod), "", .reloadable = true,
          .help = "Stand-alone gate: a name that no pod has. `stepdown doctor` evicts it in a dry run to test "
                  "the webhook; empty: no test."},

@@ -36,13 +36,11 @@ static const struct scope {
         {"drain.slot.leaders.wait", is_kafka, ON_BROKERS("drain.slot.leaders.wait.ms")},
         {"drain.slot.max.unavailable", is_kafka, ON_BROKERS("drain.slot.max.unavailable")},
         {"admin.endpoints", has_admin_api, NO_ADMIN_API("bootstrap.servers")},
-        {"admin.token.file", has_admin_api, NO_ADMIN_API("client.properties")},
         {"admin.tls.*", has_admin_api, NO_ADMIN_API("client.properties")},
         {"gate.namespace", sidecar_is_gate, GATE_ONLY},
         {"gate.id.*", sidecar_is_gate, GATE_ONLY},
         {"gate.mode", sidecar_is_gate, GATE_ONLY},
         {"gate.deletions", sidecar_is_gate, GATE_ONLY},
-        {"gate.token.file", sidecar_is_gate, GATE_ONLY},
         {"gate.probe.pod", sidecar_is_gate, GATE_ONLY},
         {"gate.pod.pattern", sidecar_is_gate, GATE_ONLY},
 };

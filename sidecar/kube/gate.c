@@ -14,6 +14,7 @@
 #include "kube/taint_watch.h"
 
 #define ADMISSIONS_PATH "/v1/admissions"
+#define EVICTIONS_PATH  "/v1/evictions"
 #define REVIEW_BYTES    (256 * 1024) /* a review contains a whole pod, or a StatefulSet twice */
 /* Any pod may send a sidecar such a body, and all of them must fit in its 64 MiB. */
 #define SIDECAR_CONNECTIONS 64
@@ -39,8 +40,8 @@ static void post_review(struct http_request *r)
                 admissions_serve(g->admissions, r, &review);
 }
 
-static const struct http_route evictions_route = {"POST", "/v1/evictions", true, post_review};
-static const struct http_route admissions_route = {"POST", ADMISSIONS_PATH, true, post_review};
+static const struct http_route evictions_route = {"POST", EVICTIONS_PATH, HTTP_CHANGES, post_review};
+static const struct http_route admissions_route = {"POST", ADMISSIONS_PATH, HTTP_CHANGES, post_review};
 
 /* --- life --- */
 
@@ -102,8 +103,8 @@ int gate_check(const struct sidecar_config *config, char **ret_error)
                 r = config_problem(ret_error, "gate.listener is not of the form host:port");
         if (sidecar_is_gate(config))
                 return check_stand_alone(config, ret_error) ?: r;
-        if (config->gate_token_file[0] || config->gate_mode != GATE_MODE_ENFORCE)
-                r = config_problem(ret_error, "gate.token.file and gate.mode apply only with gate.selector");
+        if (config->gate_mode != GATE_MODE_ENFORCE)
+                r = config_problem(ret_error, "gate.mode applies only with gate.selector");
         if (!slash || slash == config->gate_statefulset || slash[1] == '\0')
                 r = config_problem(ret_error, "gate.statefulset is not of the form namespace/name");
         return r;
@@ -117,6 +118,7 @@ int gate_new(struct loop *loop, const struct sidecar_config *config, struct gate
                 .owner = g,
                 .routes = &evictions_route,
                 .n_routes = 1,
+                .token_path = EVICTIONS_PATH,
                 .files = files_of(config),
                 .authorized_body_bytes = REVIEW_BYTES,
                 /* The API server reuses a connection even after its pod has left the Service, and does not

@@ -1,6 +1,6 @@
 /* The eviction gate: a validating webhook on pods/eviction, over TLS (L8).
  *
- *   POST /v1/evictions   an AdmissionReview; the answer is one
+ *   POST /v1/evictions[/TOKEN]   an AdmissionReview; the answer is one
  *
  * A question about a broker's pod begins its drain, or renews it; the controller undoes the drain when nobody
  * has asked for gate.lease. So any sidecar may answer any question, and none of them has to remember it. On

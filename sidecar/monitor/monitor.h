@@ -1,7 +1,7 @@
 /* The status page and the cluster's metrics for Apache Kafka, whose brokers serve neither.
  *
  * It needs no local broker, and writes nothing to the cluster. It has a driver of its own, so that it cannot
- * delay a stop. The listener has no authentication, so all clients share each result for a few seconds and
+ * delay a stop. The listener may be open to anyone, so all clients share each result for a few seconds and
  * queries run one at a time: more clients cause no more load on the brokers. On the loop's thread only. */
 #pragma once
 
@@ -9,15 +9,17 @@
 #include "http/http_server.h"
 
 /* Rows of a route table. @handler must call monitor_serve(). */
-#define MONITOR_ROUTE(path, handler)                                                                         \
+#define MONITOR_ROUTE(path, access, handler)                                                                 \
         {                                                                                                    \
-                "GET", path, false, handler                                                                  \
+                "GET", path, access, handler                                                                 \
         }
 #define MONITOR_ROUTES(handler)                                                                              \
-        MONITOR_ROUTE("/", handler), MONITOR_ROUTE("/status.css", handler),                                  \
-                MONITOR_ROUTE("/status.js", handler), MONITOR_ROUTE("/v1/cluster", handler),                 \
-                MONITOR_ROUTE("/v1/drains", handler), MONITOR_ROUTE("/v1/brokers/{id}/check", handler),      \
-                MONITOR_ROUTE("/v1/brokers/{id}/catch-up", handler)
+        MONITOR_ROUTE("/", HTTP_OPEN, handler), MONITOR_ROUTE("/status.css", HTTP_OPEN, handler),            \
+                MONITOR_ROUTE("/status.js", HTTP_OPEN, handler),                                             \
+                MONITOR_ROUTE("/v1/cluster", HTTP_READS, handler),                                           \
+                MONITOR_ROUTE("/v1/drains", HTTP_READS, handler),                                            \
+                MONITOR_ROUTE("/v1/brokers/{id}/check", HTTP_READS, handler),                                \
+                MONITOR_ROUTE("/v1/brokers/{id}/catch-up", HTTP_READS, handler)
 
 struct monitor;
 

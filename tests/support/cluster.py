@@ -9,6 +9,7 @@ import http.client
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import socket
@@ -163,7 +164,23 @@ class Broker:
             "zookeeper.connect": self.cluster.zookeeper_for(self),
             **extra,
         }
-        (self.dir / "broker.yaml").write_text("".join(f"{k}: {json.dumps(v)}\n" for k, v in c.items()))
+        self.write_config(c)
+
+    def write_config(self, settings):
+        """An authorizer requires a token, so a test that names none gets the cluster's."""
+        if settings.get("authorizer.class.name") and "admin.token.file" not in settings:
+            settings = settings | {"admin.token.file": str(self.cluster.token_file())}
+        lines = (f"{k}: {json.dumps(v)}\n" for k, v in settings.items() if v is not None)
+        (self.dir / "broker.yaml").write_text("".join(lines))
+
+    def credentials(self):
+        """The headers that this broker requires even of a client that only reads."""
+        with contextlib.suppress(FileNotFoundError):
+            config = (self.dir / "broker.yaml").read_text()
+            named = re.search(r'^admin.token.file: "(.+)"$', config, re.MULTILINE)
+            if named and "authorizer.class.name" in config:
+                return {"Authorization": f"Bearer {Path(named[1]).read_text().strip()}"}
+        return {}
 
     def configure_sidecar(self, extra):
         scheme = "https" if self.cluster.tls else "http"
@@ -174,6 +191,7 @@ class Broker:
             "admin.endpoints": ",".join([own, *others]),
             "control.socket": str(self.dir / "sidecar.sock"),
             "state.dir": str(self.dir / "sidecar"),
+            **({"admin.token.file": str(self.cluster.token_file())} if self.cluster.has_token() else {}),
             **extra,
         }
         (self.dir / "sidecar").mkdir(exist_ok=True)
@@ -283,7 +301,7 @@ class Broker:
         for _ in range(redirects + 1):
             c = self.connect_admin(port, timeout, host)
             try:
-                c.request(method, path, body=None if body is None else json.dumps(body))
+                c.request(method, path, body=None if body is None else json.dumps(body), headers=self.credentials())
                 r = c.getresponse()
                 text = r.read()
                 location = r.getheader("Location")
@@ -418,6 +436,15 @@ class Cluster:
     def remove(self):
         shutil.rmtree(self.dir, ignore_errors=True)
 
+    def has_token(self):
+        return (self.dir / "cluster.token").exists()
+
+    def token_file(self):
+        """From the first call on, new sidecars and all commands have this token."""
+        if not self.has_token():
+            (self.dir / "cluster.token").write_text("the-token-of-this-test-cluster\n")
+        return self.dir / "cluster.token"
+
     # --- asking ---
     @property
     def bootstrap(self):
@@ -474,6 +501,8 @@ class Cluster:
 
     def client(self, *args, **kwargs):
         """Run the `stepdown` command line; returns the CompletedProcess."""
+        if self.has_token():
+            kwargs["env"] = {"STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE": str(self.token_file())} | dict(kwargs.get("env") or os.environ)
         return subprocess.run(
             [str(self.build / "sidecar" / "cli" / "stepdown"), *map(str, args)],
             stdin=subprocess.DEVNULL,

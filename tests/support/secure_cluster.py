@@ -29,7 +29,7 @@ def reconfigure(broker, changes):
     """A value of None removes its key."""
     path = broker.dir / "broker.yaml"
     old = {key: json.loads(value) for key, value in (line.split(": ", 1) for line in path.read_text().splitlines())}
-    path.write_text("".join(f"{key}: {json.dumps(v)}\n" for key, v in (old | changes).items() if v is not None))
+    broker.write_config(old | changes)
 
 
 class SecureCluster(c.Cluster):

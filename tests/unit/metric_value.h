@@ -15,7 +15,7 @@ static inline int64_t metric_value(const char *row)
         const char *at;
 
         (void)snprintf(begins, sizeof(begins), "\n%s ", row);
-        assert_int_equal(metrics_print(&text), 0);
+        assert_int_equal(metrics_print(true, &text), 0);
         at = strstr(buf_cstr(&text), begins);
         return at ? strtoll(at + strlen(begins), NULL, 10) : -1;
 }

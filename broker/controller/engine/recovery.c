@@ -11,11 +11,7 @@
 #define SERIES_MAX 100 /* bounds the metric's cardinality when a whole cluster waits */
 
 struct recovery_metrics {
-        struct {
-                struct metric metric;
-                char labels[ZNODE_PATH_SIZE];
-        } series[SERIES_MAX];
-        size_t n;
+        struct metric waiting;
 };
 
 static void take_eligibility(struct ctx_partition *p, const struct znode_eligibility *e)
@@ -152,30 +148,36 @@ bool recovery_lacks_log(const struct ctx_partition *p, int32_t broker_id)
 
 /* --- metrics --- */
 
-/* An unchanged series stays registered, so that no scrape misses it and resets an alert's timer. */
-static void set_series(struct recovery_metrics *m, size_t i, const struct ctx_partition *p, int32_t broker)
+static struct recovery_metrics *recovery_metrics_new(void)
 {
-        char labels[sizeof(m->series[i].labels)];
+        struct recovery_metrics *m = calloc(1, sizeof(*m));
 
-        (void)snprintf(labels, sizeof(labels), "topic=\"%s\",partition=\"%d\",awaited_broker=\"%d\"",
-                       p->topic->name, (int)p->number, (int)broker);
-        if (i < m->n && strcmp(labels, m->series[i].labels) == 0)
-                return;
-        while (m->n > i)
-                metrics_unregister(&m->series[--m->n].metric);
-        memcpy(m->series[i].labels, labels, sizeof(labels));
-        m->series[i].metric = (struct metric){.type = METRIC_T_GAUGE,
-                                              .name = "stepdown_controller_partition_waiting",
-                                              .help = "1 while an offline partition waits for a broker; "
-                                                      "stepdown unclean-election overrides the wait",
-                                              .labels = m->series[i].labels,
-                                              .value = 1};
-        metrics_register(&m->series[m->n++].metric);
+        if (!m)
+                return NULL;
+        m->waiting = (struct metric){.type = METRIC_T_TABLE,
+                                     .name = "stepdown_controller_partition_waiting",
+                                     .help = "1 while an offline partition waits for a broker; "
+                                             "stepdown unclean-election overrides the wait"};
+        metrics_register(&m->waiting);
+        return m;
+}
+
+static void print_wait(const struct metric *m, const struct ctx_partition *p, int32_t broker,
+                       struct buf *rows, struct buf *summary)
+{
+        char row[128];
+
+        (void)!buf_printf(rows, "%s{topic=\"%s\",partition=\"%d\",awaited_broker=\"%d\"} 1\n", m->name,
+                          p->topic->name, (int)p->number, (int)broker);
+        (void)snprintf(row, sizeof(row), "%s{awaited_broker=\"%d\"} 1\n", m->name, (int)broker);
+        if (!strstr(buf_cstr(summary) ?: row, row))
+                (void)!buf_append_str(summary, row);
 }
 
 void recovery_tick(struct controller *c)
 {
         int32_t awaited[ZNODE_MAX_REPLICAS];
+        struct buf rows = {0}, summary = {0};
         size_t n_series = 0;
 
         if (atomic_load(&c->offline_partitions) == 0) {
@@ -183,7 +185,7 @@ void recovery_tick(struct controller *c)
                 return;
         }
         if (!c->recovery)
-                c->recovery = calloc(1, sizeof(*c->recovery));
+                c->recovery = recovery_metrics_new();
         if (!c->recovery)
                 return; /* retried at the next tick */
         for (size_t i = 0; i < c->ctx.n_indexes; i++) {
@@ -195,16 +197,18 @@ void recovery_tick(struct controller *c)
                 n = recovery_awaited(c, p, awaited);
                 if (n == 0) /* the wait can end without an event for this partition: a cancelled drain */
                         writer_mark(c, p, WRITER_URGENT);
-                for (int k = 0; k < n && n_series < SERIES_MAX; k++)
-                        set_series(c->recovery, n_series++, p, awaited[k]);
+                for (int k = 0; k < n && n_series++ < SERIES_MAX; k++)
+                        print_wait(&c->recovery->waiting, p, awaited[k], &rows, &summary);
         }
-        while (c->recovery->n > n_series)
-                metrics_unregister(&c->recovery->series[--c->recovery->n].metric);
+        metric_set_named_rows(&c->recovery->waiting, &rows, &summary);
 }
 
 void recovery_forget(struct controller *c)
 {
-        for (size_t i = 0; c->recovery && i < c->recovery->n; i++)
-                metrics_unregister(&c->recovery->series[i].metric);
+        if (!c->recovery)
+                return;
+        metrics_unregister(&c->recovery->waiting);
+        buf_done(&c->recovery->waiting.rows);
+        buf_done(&c->recovery->waiting.summary);
         free(TAKE_PTR(c->recovery));
 }

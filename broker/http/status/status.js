@@ -32,9 +32,15 @@ const whyStale = () => (isKafka() ? "No active controller responds" : "ZooKeeper
 
 async function get(url, options = {}) {
   const signal = AbortSignal.timeout(isKafka() ? KAFKA_TIMEOUT_MS : TIMEOUT_MS);
-  const response = await fetch(url, { signal, ...options });
+  const token = sessionStorage.getItem("token");
+  const headers = token ? { Authorization: `Bearer ${token}` } : {};
+  let response = await fetch(url, { signal, headers, ...options });
+  // The browser drops the token when a broker redirects it to the controller.
+  if (token && response.redirected && response.status === 401) {
+    response = await fetch(response.url, { signal, headers, ...options });
+  }
   if (!response.ok && response.type !== "opaque") {
-    throw Object.assign(new Error((await response.json()).message), { reported: true });
+    throw Object.assign(new Error((await response.json()).message), { reported: true, status: response.status });
   }
   return response;
 }
@@ -295,6 +301,7 @@ function showProblem(error) {
   problem.hidden = !error;
   problem.lastElementChild.hidden = isKafka() || Boolean(error && error.reported);
   problem.firstElementChild.textContent = error ? `The state is unknown: ${error.message}.` : "";
+  document.getElementById("login").hidden = !error || error.status !== 401;
   document.body.classList.toggle("stale", Boolean(error));
 }
 
@@ -390,6 +397,13 @@ async function repeat(poll, intervalMs) {
     setTimeout(repeat, ready ? intervalMs : POLL_MS / 10, poll, intervalMs);
   }
 }
+
+// The token stays in this tab, and is forgotten when that closes.
+document.getElementById("login").addEventListener("submit", (event) => {
+  event.preventDefault();
+  sessionStorage.setItem("token", event.target.querySelector("input").value.trim());
+  event.target.reset();
+});
 
 repeat(pollCluster, POLL_MS);
 repeat(pollChecks, CHECK_MS);

@@ -150,6 +150,9 @@ evictionGate:
   secretName: ""
   caBundle: ""  # the PEM CA certificate for that Secret
   annotations: {}  # of the webhook configuration, such as cert-manager.io/inject-ca-from in place of caBundle
+  # With an admin token, the API server must send this one to the gate. If empty, the chart creates one and keeps it in
+  # upgrades. Set it if you render the chart, because each rendering would otherwise replace it.
+  token: ""
   # Keys of node taints that announce the loss of a node, such as aws-node-termination-handler/spot-itn. A broker on
   # such a node is demoted as leaving. The pods get permission to read nodes.
   leavingTaints: []

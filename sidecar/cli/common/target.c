@@ -8,14 +8,16 @@
 
 #include "base/fs.h"
 #include "base/json_get.h"
+#include "base/text.h"
 #include "cli/common/cli.h"
 #include "cli/common/kafka_user.h"
 #include "client/command_config.h"
 #include "io/json_lines.h"
 
-#define CONFIG_BYTES ((size_t)1 << 20)
-#define LOOKUP_MS    5000
-#define BODY_BYTES   ((size_t)16 << 20)
+#define CONFIG_BYTES    ((size_t)1 << 20)
+#define LOOKUP_MS       5000
+#define CLUSTER_ID_SIZE 128
+#define BODY_BYTES      ((size_t)16 << 20)
 
 static const char *variable(const char *name)
 {
@@ -74,19 +76,29 @@ static const char *keep_readable(const char *path)
 
 /* --- comparing clusters --- */
 
-/* Returns the cluster's ID, or "" if it is unknown. */
-static const char *look_up(struct driver_config where, struct document *ret)
+static void look_up(struct driver_config where, query_fn fn, void *userdata)
 {
         const struct driver_request request = {.op = DRIVER_CLUSTER, .broker = -1};
 
-        /* A query needs no token, and it may be another cluster's. */
-        where.identity.token = where.identity.token_file = NULL;
         where.state_dir = NULL;
         where.call_timeout_ms = LOOKUP_MS;
         where.limits.body_bytes = BODY_BYTES;
-        if (query_run(&where, &request, (struct query_policy){0}, query_keep_document, ret) < 0)
-                return "";
-        return ret->cluster.cluster_id ?: "";
+        (void)!query_run(&where, &request, (struct query_policy){0}, fn, userdata); /* @fn then has nothing */
+}
+
+/* A cluster that requires credentials names itself in its rejection. */
+static void keep_cluster_id(const struct controller_result *r, void *id)
+{
+        text_copy(id, CLUSTER_ID_SIZE,
+                  r->doc ? r->doc->cluster.cluster_id ?: "" : json_get_text(r->json, "cluster_id"));
+}
+
+/* Leaves @id as it is if that is unknown. */
+static void identify(struct driver_config where, char id[CLUSTER_ID_SIZE])
+{
+        /* The token may be another cluster's. */
+        where.identity.token = where.identity.token_file = NULL;
+        look_up(where, keep_cluster_id, id);
 }
 
 /* Requests go to the first address, so the others prove nothing. */
@@ -108,16 +120,16 @@ static const char *addresses_of(const struct driver_config *c)
 
 static enum cluster_match compare(struct driver_config wanted, struct driver_config local)
 {
-        cleanup_with(document_done) struct document a = {0}, b = {0};
-        const char *local_id, *wanted_id;
+        char local_id[CLUSTER_ID_SIZE] = "", wanted_id[CLUSTER_ID_SIZE] = "";
 
         if (starts_within(addresses_of(&wanted), addresses_of(&local)))
                 return CLUSTER_SAME;
         /* Redpanda's driver reports no unique cluster ID. */
         if (wanted.kind == BROKER_REDPANDA || local.kind == BROKER_REDPANDA)
                 return wanted.kind == local.kind ? CLUSTER_UNPROVEN : CLUSTER_OTHER;
-        local_id = look_up(local, &a);
-        wanted_id = local_id[0] ? look_up(wanted, &b) : "";
+        identify(local, local_id);
+        if (local_id[0])
+                identify(wanted, wanted_id);
         if (!wanted_id[0])
                 return CLUSTER_UNPROVEN;
         return strcmp(local_id, wanted_id) == 0 ? CLUSTER_SAME : CLUSTER_OTHER;
@@ -214,15 +226,21 @@ static int load(const char *verb, const char *path, enum broker_kind kind, const
         return r < 0 ? report(verb, error, r) : 0;
 }
 
-/* The host's configuration describes its own cluster, and the user may have named another. */
-static int drop_host_settings(const char *verb, const struct sidecar_config *file, struct target *t)
+static enum cluster_match match_host(const struct sidecar_config *file, const struct target *t)
 {
         static int match = -1; /* a process has one target, which a polling command loads repeatedly */
-        int r = 0;
 
         if (match < 0)
                 match = (int)compare(sidecar_config_driver(&t->config), sidecar_config_driver(file));
-        t->match = (enum cluster_match)match;
+        return (enum cluster_match)match;
+}
+
+/* The host's configuration describes its own cluster, and the user may have named another. */
+static int drop_host_settings(const char *verb, const struct sidecar_config *file, struct target *t)
+{
+        int r = 0;
+
+        t->match = match_host(file, t);
         if (t->match == CLUSTER_SAME)
                 return 0;
         /* Without proof the token stays: the local broker may be down, or this host may have none. */
@@ -237,6 +255,19 @@ static int drop_host_settings(const char *verb, const struct sidecar_config *fil
         t->config.broker_id = -1;
         t->config.id_from_name = false;
         return r;
+}
+
+/* A query sends the token only after a broker has asked for it, and never to another cluster. */
+static int offer_token(const struct sidecar_config *file, struct target *t)
+{
+        const char *given = variable(SIDECAR_ENV_PREFIX "ADMIN_TOKEN_FILE");
+        const char *path = given ?: file->filled ? file->admin_token_file : "";
+
+        if (access(path, R_OK) < 0 || (t->named && !given && match_host(file, t) == CLUSTER_OTHER))
+                return 0;
+        free(t->config.admin_token_file);
+        t->config.admin_token_file = strdup(path);
+        return t->config.admin_token_file ? 0 : -ENOMEM;
 }
 
 static int check_flags(const char *verb, const struct admin_target *flags, const struct sidecar_config *file,
@@ -286,7 +317,9 @@ int target_load(const char *verb, const struct admin_target *flags, enum target_
         /* The variable is set for topic commands too, so its broker must not replace the host's. */
         if (has_host_settings && ret->bootstrap && !flags->bootstrap)
                 ret->needs_broker |= ret->first_is_broker;
-        return ret->named && has_host_settings ? drop_host_settings(verb, &file, ret) : 0;
+        if (ret->named && has_host_settings && drop_host_settings(verb, &file, ret) < 0)
+                return -EINVAL;
+        return anonymous ? offer_token(&file, ret) : 0;
 }
 
 int target_open(const char *verb, const struct admin_target *flags, enum target_use use, struct target *ret)
@@ -352,7 +385,7 @@ int target_brokers(const char *verb, const struct sidecar_config *config, struct
         kafka.bootstrap = variable("STEPDOWN_BOOTSTRAP");
         if (kafka.bootstrap && compare(kafka, admin) != CLUSTER_OTHER)
                 return buf_append_str(ret, kafka.bootstrap);
-        (void)look_up(admin, &d);
+        look_up(admin, query_keep_document, &d);
         for (size_t i = 0; i < d.cluster.brokers.n; i++) {
                 format_host_port(d.cluster.brokers.items[i].host, (uint16_t)d.cluster.brokers.items[i].port,
                                  address);

@@ -12,7 +12,7 @@
 static const char *print(struct buf *out)
 {
         buf_done(out);
-        assert_int_equal(metrics_print(out), 0);
+        assert_int_equal(metrics_print(true, out), 0);
         return buf_cstr(out);
 }
 
@@ -174,7 +174,7 @@ static void a_full_buffer_is_reported(void **state)
 
         (void)state;
         metrics_register(&g);
-        assert_true(metrics_print(&out) < 0);
+        assert_true(metrics_print(true, &out) < 0);
         metrics_unregister(&g);
 }
 

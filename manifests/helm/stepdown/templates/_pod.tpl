@@ -116,6 +116,9 @@ spec:
         {{- end }}
         {{- if .Values.evictionGate.enabled }}
         {{- include "stepdown.gateEnv" . | nindent 8 }}
+        {{- if $tokenSecret }}
+        - {name: STEPDOWN_SIDECAR_GATE_TOKEN_FILE, value: /etc/stepdown-gate-token/token}
+        {{- end }}
         {{- with .Values.evictionGate.leavingTaints }}
         - {name: STEPDOWN_SIDECAR_GATE_LEAVING_TAINTS, value: {{ join "," . | quote }}}
         {{- end }}
@@ -140,6 +143,9 @@ spec:
         {{- end }}
         {{- if .Values.evictionGate.enabled }}
         - {name: gate-certificate, mountPath: /etc/stepdown-gate, readOnly: true}
+        {{- if $tokenSecret }}
+        - {name: gate-token, mountPath: /etc/stepdown-gate-token, readOnly: true}
+        {{- end }}
         {{- end }}
   containers:
     - name: broker
@@ -214,6 +220,9 @@ spec:
           - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
     {{- if .Values.evictionGate.enabled }}
     - {name: gate-certificate, secret: {secretName: {{ .Values.evictionGate.secretName | default "stepdown-gate" | quote }}}}
+    {{- if $tokenSecret }}
+    - {name: gate-token, secret: {secretName: stepdown-gate-token}}
+    {{- end }}
     {{- end }}
     {{- if $sharesCredentials }}
     - {name: in-use, secret: {secretName: stepdown-in-use, optional: true}}

@@ -49,6 +49,11 @@
 {{- end }}
 {{- end }}
 
+{{- $hasCredentials := or (.Values.admin).secretName (get .Values.config "admin.token.file") (get .Values.config "admin.tls.client.ca.file") }}
+{{- if and (get .Values.config "authorizer.class.name") (not $hasCredentials) }}
+{{- fail "with an authorizer, the admin API needs a token: set admin.secretName to a Secret with the key token" }}
+{{- end }}
+
 {{- /* The pods are asked, because they outlast their StatefulSet when its volumes are enlarged. */}}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace "stepdown" }}
 {{- $protocol := include "stepdown.protocol" . }}

@@ -1,3 +1,4 @@
+{{- include "stepdown.imply" . -}}
 {{- if .Values.evictionGate.enabled }}
 {{- $gate := .Values.evictionGate }}
 {{- $ca := b64enc $gate.caBundle }}
@@ -18,6 +19,21 @@ metadata:
   {{- include "stepdown.commonLabels" $ }}
 type: kubernetes.io/tls
 data: {{ toJson $data }}
+---
+{{- end }}
+{{- $path := "/v1/evictions" }}
+{{- /* A call of the gate starts a drain, so it needs a token wherever the admin API does. */}}
+{{- if (.Values.admin).secretName }}
+{{- $installed := lookup "v1" "Secret" .Release.Namespace "stepdown-gate-token" | dig "data" "token" "" | b64dec }}
+{{- $token := $gate.token | default $installed | default (randAlphaNum 40 | lower) }}
+{{- $path = printf "%s/%s" $path $token }}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: stepdown-gate-token
+  namespace: {{ quote $.Release.Namespace }}
+  {{- include "stepdown.commonLabels" $ }}
+data: {token: {{ b64enc $token | quote }}}
 ---
 {{- end }}
 apiVersion: v1
@@ -53,7 +69,7 @@ webhooks:
     rules:
       - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods/eviction], scope: Namespaced}
     clientConfig: &client
-      service: {name: stepdown-gate, namespace: {{ quote .Release.Namespace }}, path: /v1/evictions, port: 443}
+      service: {name: stepdown-gate, namespace: {{ quote .Release.Namespace }}, path: {{ $path }}, port: 443}
       {{- with $ca }}
       caBundle: {{ . }}
       {{- end }}

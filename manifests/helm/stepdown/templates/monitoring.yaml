@@ -1,3 +1,4 @@
+{{- include "stepdown.imply" . -}}
 {{- if .Values.monitoring.enabled }}
 {{- /* The operator names the job NAMESPACE/stepdown: one per cluster, as the alert rules require. */}}
 apiVersion: monitoring.coreos.com/v1
@@ -11,6 +12,10 @@ spec:
     matchLabels: {{- include "stepdown.brokerLabels" . | nindent 6 }}
   podMetricsEndpoints:
     - port: admin
+      {{- with (.Values.admin).secretName }}
+      {{- /* Without the token, a broker with an authorizer names no topic or group. */}}
+      authorization: {credentials: {name: {{ quote . }}, key: token}}
+      {{- end }}
     - port: status
 {{- end }}
 {{- with .Values.monitoring.rules }}

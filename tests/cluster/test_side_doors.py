@@ -1,0 +1,99 @@
+"""What a client without credentials gets from the HTTP listeners of a cluster that has an authorizer."""
+
+import http.client
+import json
+import re
+import unittest
+
+import cluster as c
+import kafka_wire as k
+from browser import PageChecks
+from group_link import GroupLink, serving_coordinator
+from harness import PATIENT, ClusterCase
+from kafka_link import Link
+from secure_cluster import reconfigure
+
+TOPIC, GROUP = "merger-talks", "legal-team"
+OPEN = {"/", "/status.css", "/status.js", "/livez", "/readyz", "/protection", "/metrics"}
+
+
+def anonymous(port, method, path, headers=None):
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
+    try:
+        connection.request(method, path, headers=headers or {})
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+    finally:
+        connection.close()
+
+
+class SideDoors(PageChecks, ClusterCase):
+    sidecars = False
+    config = PATIENT | {"authorizer.class.name": "AclAuthorizer", "super.users": "User:ANONYMOUS",
+                        "group.lag.interval.ms": 200, "offsets.topic.num.partitions": 1}
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.cluster.create_topic(TOPIC, 1, 3)
+        with Link(cls.cluster[cls.cluster.partitions(TOPIC)[0]["leader"]], 60) as link:
+            link.produce(TOPIC, k.batch([b"x"] * 7))
+        cls.coordinator = serving_coordinator(cls.cluster, GROUP)
+        with GroupLink(cls.coordinator, GROUP) as link:
+            c.wait_for("the group commits", lambda: link.commit(TOPIC, {0: 0}) == 0)
+        c.wait_for("the lag is exported", lambda: f'topic="{TOPIC}"' in cls.coordinator.request("GET", "/metrics")[1])
+
+    def walk(self, port):
+        """Takes the routes from the listener itself, so that a new one is tested too."""
+        paths = re.findall(r"/[^ ,]*", json.loads(anonymous(port, "GET", "/unknown")[1])["message"])
+        self.assertGreater(len(set(paths) - OPEN), 4)
+        for path in paths:
+            for method in ("GET", "HEAD", "PUT", "DELETE", "POST", "OPTIONS"):
+                for headers in ({}, {"Authorization": "Bearer wrong"}):
+                    status, text = anonymous(port, method, path.replace("{id}", "2"), headers)
+                    self.assertNotRegex(text, f"{TOPIC}|{GROUP}", (method, path))
+                    if path not in OPEN or method not in ("GET", "HEAD"):
+                        self.assertIn(status, (401, 405), (method, path))
+
+    def test_a_broker_serves_only_its_probes_and_metrics_without_names(self):
+        for broker in self.cluster.brokers:
+            self.walk(broker.admin_port)
+            self.assertEqual(anonymous(broker.admin_port, "GET", "/livez")[0], 200)
+        self.assertRegex(anonymous(self.coordinator.admin_port, "GET", "/metrics")[1], r"\nstepdown_group_members 0\n")
+
+    def test_so_does_its_sidecar(self):
+        broker, port = self.cluster[1], c.free_port()
+        broker.configure_sidecar({"http.listener": f"127.0.0.1:{port}"})
+        broker.start_sidecar()
+        c.wait_for("the sidecar listens", (broker.dir / "sidecar.sock").exists)
+        c.wait_for("it reads the broker's state", lambda: anonymous(port, "GET", "/readyz")[0] == 200)
+        self.walk(port)
+        self.assertEqual(anonymous(port, "GET", "/status", broker.credentials())[0], 200)
+
+    def test_a_query_needs_the_token_and_says_so(self):
+        where = ("cluster", "--endpoints", self.cluster.endpoints())
+        self.assertEqual(self.cluster.client(*where).returncode, 0)
+        r = self.cluster.client(*where, env={"STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE": ""})
+        self.assertEqual(r.returncode, 1)
+        self.assertIn("STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE", r.stderr)
+
+    def test_a_broker_does_not_start_with_an_open_admin_listener(self):
+        broker = self.cluster.broker_class(self.cluster, 9)
+        broker.configure(self.config)
+        reconfigure(broker, {"admin.token.file": None})
+        with self.assertRaisesRegex(c.ClusterError, "admin.listener is open to anyone: set admin.token.file"):
+            broker.start()
+
+    def test_the_status_page_asks_for_the_token_on_any_broker(self):
+        self.start_browser(self.dir, 800)
+        self.addCleanup(self.browser.quit)
+        for broker in self.cluster.brokers:
+            self.browser.get(f"http://127.0.0.1:{broker.admin_port}/")
+            self.wait_text("#problem", "requires the bearer token")
+            self.browser.find_element("css selector", "#login input").send_keys(self.cluster.token_file().read_text())
+            self.wait_text("#groups", f"{GROUP}\t{TOPIC}\t0\t7")
+            self.assertFalse(self.browser.find_element("id", "login").is_displayed())
+
+
+if __name__ == "__main__":
+    unittest.main()
