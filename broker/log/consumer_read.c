@@ -5,11 +5,6 @@
 #include "log/partition_log_internal.h"
 #include "wire/record_batch.h"
 
-bool consumer_may_borrow(const struct partition_log *l, int64_t offset)
-{
-        return !(l->config.cleanup & CLEANUP_COMPACT) && offset >= atomic_load(&l->clean_offset);
-}
-
 /* The checksum rules out a damaged record count. */
 static bool is_empty(const struct record_batch *b)
 {
@@ -87,7 +82,7 @@ int consumer_read(struct partition_log *l, int64_t *offset, int64_t bound, size_
                                                    ret_loan, aborted);
                 int64_t end;
 
-                if (r < 0 || out->len == start) /* lent batches begin with one that has records */
+                if (r < 0 || out->len == start) /* lent batches all have records */
                         return r;
                 end = drop_empty_batches(out, start);
                 *ret_n = out->len - start;

@@ -11,9 +11,6 @@
 
 #include "log/partition_log.h"
 
-/* False if compaction may have left empty batches from @offset on, which only a copy can omit. Under the
- * partition's lock. */
-bool consumer_may_borrow(const struct partition_log *l, int64_t offset);
 /* As partition_log_read_or_lend(), but of the copied batches only the last can be empty, and it comes alone
  * only if nothing follows below @bound. It advances *@offset past the reads that it has discarded. */
 int consumer_read(struct partition_log *l, int64_t *offset, int64_t bound, size_t max_bytes, bool min_one,

@@ -1,21 +1,29 @@
-/* Open addressing with linear probing; the hash is SipHash-2-4 with 128 bits of output. */
+/* Open addressing with linear probing; the hash is SipHash-2-4 with 128 bits of output. A table that grows
+ * exists twice for a moment, so the keys are spread over several, which grow one at a time. */
 #include "log/key_offsets_core.h"
 
 #include <endian.h>
 #include <errno.h>
 #include <string.h>
 
-#define FIRST_SLOTS 256u
+#define N_TABLES    16u
+#define FIRST_SLOTS 16u
 
-struct slot {
+struct __attribute__((packed, aligned(4))) slot {
         uint64_t hash[2];
-        int64_t offset; /* + 1; 0: free */
+        uint32_t distance; /* from the first offset, + 1; 0: free */
+};
+
+struct table {
+        size_t n_slots, n;
+        struct slot *slots;
 };
 
 struct key_offsets {
         uint64_t secret[2];
-        size_t max_slots, n_slots, n; /* both sizes are powers of two */
-        struct slot *slots;
+        int64_t first_offset; /* -1: there is no key yet */
+        size_t max_slots;     /* of one table */
+        struct table tables[N_TABLES];
 };
 
 /* --- the hash --- */
@@ -79,72 +87,84 @@ struct key_offsets *key_offsets_new(size_t max_bytes, const uint64_t secret[2])
         if (!m)
                 return NULL;
         memcpy(m->secret, secret, sizeof(m->secret));
-        m->n_slots = m->max_slots = FIRST_SLOTS;
-        while (m->max_slots * 2 * sizeof(struct slot) <= max_bytes)
-                m->max_slots *= 2;
-        m->slots = calloc(m->n_slots, sizeof(*m->slots));
-        return m->slots ? TAKE_PTR(m) : NULL;
+        m->first_offset = -1;
+        m->max_slots = MIN(MAX(max_bytes / (N_TABLES + 1) / sizeof(struct slot), (size_t)FIRST_SLOTS),
+                           (size_t)UINT32_MAX);
+        for (struct table *t = m->tables; t < m->tables + N_TABLES; t++) {
+                *t = (struct table){.n_slots = FIRST_SLOTS,
+                                    .slots = calloc(FIRST_SLOTS, sizeof(struct slot))};
+                if (!t->slots)
+                        return NULL;
+        }
+        return TAKE_PTR(m);
 }
 
 struct key_offsets *key_offsets_free(struct key_offsets *m)
 {
-        if (m)
-                free(m->slots);
+        for (size_t i = 0; m && i < N_TABLES; i++)
+                free(m->tables[i].slots);
         free(m);
         return NULL;
 }
 
-/* Where @hash is, or the free slot where it would be. */
-static struct slot *find(struct slot *slots, size_t n, const uint64_t hash[2])
+/* Where the hash is, or the free slot where it would be. */
+static struct slot *find(const struct table *t, uint64_t first, uint64_t second)
 {
-        size_t i = (size_t)hash[0] & (n - 1);
+        size_t i = (size_t)((first >> 32) * t->n_slots >> 32);
 
-        while (slots[i].offset != 0 && (slots[i].hash[0] != hash[0] || slots[i].hash[1] != hash[1]))
-                i = (i + 1) & (n - 1);
-        return &slots[i];
+        while (t->slots[i].distance != 0 && (t->slots[i].hash[0] != first || t->slots[i].hash[1] != second))
+                i = i + 1 < t->n_slots ? i + 1 : 0;
+        return &t->slots[i];
 }
 
-static int grow(struct key_offsets *m)
+static int grow(struct table *t, size_t max_slots)
 {
-        struct slot *grown;
+        struct table grown = {.n_slots = MIN(t->n_slots * 2, max_slots), .n = t->n};
 
-        if (m->n_slots == m->max_slots)
+        if (t->n_slots == max_slots)
                 return -ENOSPC;
-        grown = calloc(m->n_slots * 2, sizeof(*grown));
-        if (!grown)
+        grown.slots = calloc(grown.n_slots, sizeof(*grown.slots));
+        if (!grown.slots)
                 return -ENOMEM;
-        for (size_t i = 0; i < m->n_slots; i++)
-                if (m->slots[i].offset != 0)
-                        *find(grown, m->n_slots * 2, m->slots[i].hash) = m->slots[i];
-        free(m->slots);
-        m->slots = grown;
-        m->n_slots *= 2;
+        for (const struct slot *s = t->slots; s < t->slots + t->n_slots; s++)
+                if (s->distance != 0)
+                        *find(&grown, s->hash[0], s->hash[1]) = *s;
+        free(t->slots);
+        *t = grown;
         return 0;
 }
 
 int key_offsets_put(struct key_offsets *m, const void *key, size_t len, int64_t offset)
 {
         uint64_t hash[2];
+        struct table *t;
         struct slot *s;
-        int r;
 
+        if (m->first_offset < 0)
+                m->first_offset = offset;
+        if (offset - m->first_offset >= UINT32_MAX)
+                return -ENOSPC;
         sip_hash(m->secret, key, len, hash);
-        s = find(m->slots, m->n_slots, hash);
-        if (s->offset == 0 && m->n >= m->n_slots / 4 * 3) {
-                r = grow(m);
+        t = &m->tables[hash[1] % N_TABLES];
+        s = find(t, hash[0], hash[1]);
+        if (s->distance == 0 && t->n >= t->n_slots * 17 / 20) {
+                int r = grow(t, m->max_slots);
+
                 if (r < 0)
                         return r;
-                s = find(m->slots, m->n_slots, hash);
+                s = find(t, hash[0], hash[1]);
         }
-        m->n += s->offset == 0;
-        *s = (struct slot){.hash = {hash[0], hash[1]}, .offset = offset + 1};
+        t->n += s->distance == 0;
+        *s = (struct slot){.hash = {hash[0], hash[1]}, .distance = (uint32_t)(offset - m->first_offset + 1)};
         return 0;
 }
 
 int64_t key_offsets_get(const struct key_offsets *m, const void *key, size_t len)
 {
+        uint32_t distance;
         uint64_t hash[2];
 
         sip_hash(m->secret, key, len, hash);
-        return find(m->slots, m->n_slots, hash)->offset - 1;
+        distance = find(&m->tables[hash[1] % N_TABLES], hash[0], hash[1])->distance;
+        return distance > 0 ? m->first_offset + distance - 1 : -1;
 }

@@ -10,7 +10,7 @@
 
 struct key_offsets;
 
-/* @max_bytes: of memory, at about 32 a key. NULL: out of memory. */
+/* @max_bytes: of memory, at about 25 a key. NULL: out of memory. */
 struct key_offsets *key_offsets_new(size_t max_bytes, const uint64_t secret[2]);
 struct key_offsets *key_offsets_free(struct key_offsets *m);
 DEFINE_FREEP(struct key_offsets, key_offsets_free)

@@ -64,7 +64,9 @@ static bool batches_are_intact(const uint8_t *data, size_t len, int64_t offset)
                 /* No checksum covers the base offset, so only its neighbours confirm it. */
                 bool is_in_sequence = intact == 0 ? b.base_offset <= offset : b.base_offset == offset;
 
-                if (!is_in_sequence || record_batch_check(&b) < 0 || record_batch_last_offset(&b) < offset)
+                /* Only a copy can omit the empty batches that compaction has left; see consumer_read.h. */
+                if (!is_in_sequence || b.n_records == 0 || record_batch_check(&b) < 0 ||
+                    record_batch_last_offset(&b) < offset)
                         return false;
                 offset = record_batch_last_offset(&b) + 1;
                 intact += b.size;

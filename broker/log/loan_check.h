@@ -7,7 +7,7 @@
 
 #include "log/segment.h"
 
-/* Whether the bytes of @loan are whole batches with the right CRCs and without a gap, of which the first
- * holds loan->offset. false also if they could not be examined, so it does not prove damage. It waits for
- * pages that are not cached. */
+/* Whether the bytes of @loan are whole batches with records, with the right CRCs and without a gap, of which
+ * the first holds loan->offset. false also if they could not be examined, so it does not prove damage. It
+ * waits for pages that are not cached. */
 bool loan_is_intact(const struct segment_loan *loan) must_check;

@@ -375,7 +375,7 @@ static int check_fetched(const struct partition_log *l, const uint8_t *data, siz
                 r = record_batch_check(&b);
                 if (r < 0)
                         return r;
-                *ret_has_gap |= b.base_offset > next;
+                *ret_has_gap |= b.base_offset > next || b.n_records == 0;
                 epoch = MAX(epoch, b.leader_epoch);
                 next = record_batch_last_offset(&b) + 1;
         }

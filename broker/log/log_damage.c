@@ -41,6 +41,7 @@ void log_mark_gaps(struct partition_log *l)
 {
         char path[PATH_MAX];
 
+        atomic_store(&l->has_written_gaps, true);
         if (!atomic_load(&l->has_purge_file)) /* with this mark, a missing file counts as lost */
                 log_refresh_purge(l);
         if (log_path(l, GAPS_MARK, path) == 0)

@@ -117,6 +117,9 @@ bool segment_is_cut_short(const struct segment *s)
 int segment_lend(struct segment *s, int64_t offset, int64_t position, size_t len, struct segment_loan *ret)
 {
         int most = (int)MIN(file_cache_max() / 2, (size_t)MAX_LENT), fd;
+        /* What was just compacted, or copied from a compacted log, can have empty batches. */
+        const bool is_plain =
+                segment_is_fresh(s, position) && !atomic_load(&log_of_segment(s)->has_written_gaps);
 
         if (atomic_fetch_add(&n_lent, 1) >= most) {
                 (void)atomic_fetch_sub(&n_lent, 1);
@@ -130,7 +133,7 @@ int segment_lend(struct segment *s, int64_t offset, int64_t position, size_t len
         *ret = (struct segment_loan){
                 .segment = segment_ref(s), .fd = fd, .position = position, .len = len, .offset = offset};
         (void)partition_log_ref(log_of_segment(s)); /* for segment_loan_prepare() */
-        if (!segment_is_fresh(s, position) && !loan_is_intact(ret)) {
+        if (!is_plain && !loan_is_intact(ret)) {
                 segment_loan_done(ret);
                 return -EBADMSG;
         }

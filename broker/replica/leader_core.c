@@ -481,7 +481,9 @@ int leader_on_fetch(struct leader *l, const struct leader_fetch *f, struct leade
         if (r->in_isr && lap_kept_pace(&ret->lap))
                 r->last_caught_up_ms = MAX(r->last_caught_up_ms, ret->lap.began_ms);
         judge_speed(l, r, f, ret);
-        maybe_expand(l, r, f->now_ms, ret);
+        /* A member can be elected, so it must have stored the deletions that it has missed. */
+        if (f->log_start < 0 || f->log_start >= f->leader_start)
+                maybe_expand(l, r, f->now_ms, ret);
         maybe_advance_hw(l, f->now_ms, ret);
         return 0;
 }

@@ -96,8 +96,9 @@ void leader_on_sync(struct leader *l, int64_t offset, int64_t now_ms, struct lea
 struct leader_fetch {
         int32_t follower_id;
         int64_t offset, log_start, broker_epoch, now_ms;
-        bool repeated; /* not said now, but by an earlier request of its session (KIP-227) */
-        bool draining; /* the controller has announced a drain of the follower's broker */
+        int64_t leader_start; /* where the leader's log begins */
+        bool repeated;        /* not said now, but by an earlier request of its session (KIP-227) */
+        bool draining;        /* the controller has announced a drain of the follower's broker */
         enum pressure pressure;
 };
 /* A follower asks for @offset, whose history agrees with ours (never call it for a diverging fetch:

@@ -241,6 +241,7 @@ void partition_fetch_begin(struct partition *p, const struct partition_fetch *f,
                 struct leader_fetch lf = {.follower_id = f->replica_id,
                                           .offset = f->offset,
                                           .log_start = f->log_start_offset,
+                                          .leader_start = ret->log_start_offset,
                                           .broker_epoch = f->replica_epoch,
                                           .now_ms = now_ms,
                                           .repeated = f->repeated,
@@ -395,7 +396,7 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
         bound = read_bound(p, f);
         leader_epoch = p->leader_epoch;
         check = must_check_read(p, f);
-        if (check || f->replica_id >= 0 || !consumer_may_borrow(p->log, offset))
+        if (check || f->replica_id >= 0)
                 ret_loan = NULL;
         if (f->replica_id >= 0 && !check)
                 *ret_n = partition_log_copy_newest(p->log, f->offset, max_bytes, out);

@@ -186,6 +186,19 @@ class MissingVolumes(RecoveryCase):
         self.mount(3)
         self.assert_complete()
 
+    def test_a_directory_without_its_segments_does_not_lead(self):
+        self.new_topic(replicas=[3])
+        self.assertEqual(self.cluster[3].stop(), 0)
+        shutil.copytree(self.data(3) / f"{self.topic}-0", self.dir / "segments")
+        for file in (self.data(3) / f"{self.topic}-0").glob("0*"):
+            file.unlink()
+        self.start(3)
+        self.wait_state(leader=-1, awaited_brokers=[3], logs_missing=True)
+        self.assertEqual(self.cluster[3].stop(), 0)
+        shutil.copytree(self.dir / "segments", self.data(3) / f"{self.topic}-0", dirs_exist_ok=True)
+        self.start(3)
+        self.assert_complete()
+
     def test_an_older_copy_does_not_lead_in_place_of_the_volume(self):
         self.new_topic(replicas=[3])
         self.crash(3)

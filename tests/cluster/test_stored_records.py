@@ -93,11 +93,26 @@ class Deletion(StoredCase):
             self.assertEqual(results, [(p, offset, 0) for p in partitions])
             for broker in self.cluster.brokers:
                 lines = (broker.dir / "data/log-start-offset-checkpoint").read_text().splitlines()
-                self.assertEqual(sorted(lines[2:]), [f"people {p} {offset}" for p in partitions])
+                self.assertEqual(sorted(line for line in lines if "people" in line), [f"people {p} {offset}" for p in partitions])
         for broker in self.cluster.brokers:
             broker.kill()
         self.start_stopped()
         self.assertEqual(self.count_records("people"), len(partitions))
+
+    def test_a_replica_that_missed_a_deletion_has_stored_it_when_it_joins_the_isr(self):
+        self.place("missed", [(1, 2, 3)])
+        for _ in range(3):
+            self.write("missed")
+        self.cluster[3].stop()
+        with Link(self.cluster[1], 60) as link:
+            wanted = k.array([k.i32(0) + k.i64(2)])
+            link.ask(DELETE_RECORDS, 0, k.array([k.string("missed") + wanted]) + k.i32(50000))
+        self.cluster[3].start(wait=False)
+        c.wait_for("it has joined", lambda: (p := self.cluster[1].try_get("/v1/partitions?topic=missed"))
+                   and 3 in p["partition_list"][0]["isr"], interval=0.001)
+        self.cluster[3].kill()
+        self.assertIn("missed 0 2", (self.cluster[3].dir / "data/log-start-offset-checkpoint").read_text())
+        self.start_stopped()
 
     def test_no_response_comes_while_a_replica_that_could_be_elected_lacks_the_start_offset(self):
         def send(link, timeout_ms):

@@ -185,6 +185,21 @@ static void the_hw_stands_without_the_lease(void **state)
         leader_done(&l);
 }
 
+static void a_follower_joins_only_after_it_has_stored_a_deletion(void **state)
+{
+        struct leader l = leading((int32_t[]){1}, 1, 5, 5);
+        struct leader_fetch f = {.follower_id = 2, .offset = 5, .log_start = 2, .leader_start = 3};
+        struct leader_effects e;
+
+        (void)state;
+        assert_int_equal(leader_on_fetch(&l, &f, &e), 0);
+        assert_false(e.propose);
+        f.log_start = 3;
+        assert_int_equal(leader_on_fetch(&l, &f, &e), 0);
+        assert_true(e.propose);
+        leader_done(&l);
+}
+
 static void the_hw_waits_for_a_replica_that_is_about_to_join(void **state)
 {
         struct leader l = leading((int32_t[]){1}, 1, 5, 5);
@@ -829,6 +844,7 @@ int main(void)
                 cmocka_unit_test(the_hw_stands_below_min_isr),
                 cmocka_unit_test(min_isr_is_never_more_than_the_replicas),
                 cmocka_unit_test(the_hw_stands_without_the_lease),
+                cmocka_unit_test(a_follower_joins_only_after_it_has_stored_a_deletion),
                 cmocka_unit_test(the_hw_waits_for_a_replica_that_is_about_to_join),
                 cmocka_unit_test(the_hw_waits_for_a_draining_replica_only_in_the_isr_or_a_proposal),
                 cmocka_unit_test(a_leader_that_is_left_alone_moves_its_hw_by_itself),
