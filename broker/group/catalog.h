@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/arena.h"
+#include "base/buf.h"
 #include "base/map.h"
 #include "wire/types.h"
 
@@ -10,11 +11,13 @@ struct catalog_topic {
         struct wire_str name;
         struct uuid id;
         int32_t n_partitions;
+        uint64_t serial; /* set by the catalog; a topic that has appeared later has a higher one */
 };
 
 struct catalog {
         uint64_t version; /* never 0 */
         struct map *by_name, *by_id;
+        struct buf by_serial; /* of struct catalog_topic *, ascending */
         struct arena arena;
 };
 
@@ -26,6 +29,7 @@ const struct catalog_topic *catalog_find(const struct catalog *c, struct wire_st
 const struct catalog_topic *catalog_find_id(const struct catalog *c, const struct uuid *id);
 bool catalog_has_partition(const struct catalog *c, struct wire_str topic, int32_t partition);
 
-/* Adds the topics whose whole name matches @regex to @matches, by name. With @matches NULL, only checks the
- * syntax. -EINVAL: invalid, too long or too expensive to evaluate; -ENOMEM. */
-int catalog_match(const struct catalog *c, struct wire_str regex, struct map *matches) must_check;
+/* Gives the topics that @before has too the serials that they have there. Call it last. */
+void catalog_inherit(struct catalog *c, const struct catalog *before);
+/* The topic with the lowest serial above @serial, or NULL. */
+const struct catalog_topic *catalog_after(const struct catalog *c, uint64_t serial);

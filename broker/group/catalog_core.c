@@ -1,8 +1,7 @@
 #include "group/catalog.h"
 
+#include <assert.h>
 #include <errno.h>
-
-#include "group/regex.h"
 
 struct catalog *catalog_new(uint64_t version)
 {
@@ -20,6 +19,7 @@ struct catalog *catalog_free(struct catalog *c)
                 return NULL;
         map_free(c->by_name);
         map_free(c->by_id);
+        buf_done(&c->by_serial);
         arena_done(&c->arena);
         free(c);
         return NULL;
@@ -35,7 +35,9 @@ int catalog_add(struct catalog *c, const struct catalog_topic *t)
                 return -ENOMEM;
         *copy = *t;
         copy->name.data = name;
-        r = map_set(c->by_name, name, (size_t)t->name.len, copy, NULL);
+        copy->serial = c->version << 32 | map_count(c->by_name);
+        r = buf_append(&c->by_serial, &copy, sizeof(struct catalog_topic *))
+                    ?: map_set(c->by_name, name, (size_t)t->name.len, copy, NULL);
         return r < 0 ? r : map_set(c->by_id, &t->id, sizeof(t->id), copy, NULL);
 }
 
@@ -56,19 +58,48 @@ bool catalog_has_partition(const struct catalog *c, struct wire_str topic, int32
         return t && partition >= 0 && partition < t->n_partitions;
 }
 
-int catalog_match(const struct catalog *c, struct wire_str regex, struct map *matches)
+static struct catalog_topic **in_order(const struct catalog *c, size_t *ret_n)
 {
-        cleanup_with(regex_freep) struct regex *re = NULL;
-        int r = regex_new(regex, &re);
+        *ret_n = c->by_serial.len / sizeof(struct catalog_topic *);
+        return (struct catalog_topic **)c->by_serial.data;
+}
 
-        if (r < 0 || !matches)
-                return r;
-        map_for_each (struct catalog_topic, t, c->by_name) {
-                r = regex_matches(re, t->name);
-                if (r > 0)
-                        r = map_set(matches, t->name.data, (size_t)t->name.len, t, NULL);
-                if (r < 0)
-                        return r;
+static int compare_serials(const void *left, const void *right)
+{
+        const struct catalog_topic *a = *(struct catalog_topic *const *)left,
+                                   *b = *(struct catalog_topic *const *)right;
+
+        return (a->serial > b->serial) - (a->serial < b->serial);
+}
+
+void catalog_inherit(struct catalog *c, const struct catalog *before)
+{
+        size_t n;
+        struct catalog_topic **all = in_order(c, &n);
+
+        assert(c->version > before->version);
+        for (size_t i = 0; i < n; i++) {
+                const struct catalog_topic *old = catalog_find(before, all[i]->name);
+
+                if (old && uuid_equal(&old->id, &all[i]->id))
+                        all[i]->serial = old->serial;
         }
-        return 0;
+        if (n > 0)
+                qsort(all, n, sizeof(struct catalog_topic *), compare_serials);
+}
+
+const struct catalog_topic *catalog_after(const struct catalog *c, uint64_t serial)
+{
+        size_t n, low = 0;
+        struct catalog_topic **all = in_order(c, &n);
+
+        for (size_t high = n; low < high;) {
+                size_t middle = low + (high - low) / 2;
+
+                if (all[middle]->serial > serial)
+                        high = middle;
+                else
+                        low = middle + 1;
+        }
+        return low < n ? all[low] : NULL;
 }

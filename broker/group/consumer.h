@@ -32,6 +32,7 @@ struct consumer_member {
         struct arena arena; /* holds the metadata */
         struct member_metadata_value metadata;
         struct regex_view *view; /* NULL without a pattern, and until its first heartbeat here */
+        bool awaits_view;        /* it has had no heartbeat since its view was first complete */
         bool targeted_here;      /* this coordinator computed its target, from the view that it had then */
         struct partition_set target;
         struct member_progress progress;

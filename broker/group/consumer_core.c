@@ -1,5 +1,6 @@
 /* How the members of a KIP-848 group converge on their targets, and their timeouts. */
 #include "group/consumer.h"
+#include "group/regex_view.h"
 
 #include <assert.h>
 
@@ -111,6 +112,7 @@ void consumer_evict(struct group *g, struct consumer_member *m, const char *reas
 
 void consumer_on_timer(struct group *g)
 {
+        regex_views_continue(g);
         map_for_each (struct consumer_member, m, g->consumer->members) {
                 bool revoking = m->progress.state == MEMBER_UNREVOKED && m->revoke_end_ms < m->session.end_ms;
                 int64_t deadline_ms = revoking ? m->revoke_end_ms : m->session.end_ms;

@@ -1,10 +1,13 @@
 /* ConsumerGroupHeartbeat. A null field of the request means that it has not changed. */
 #include "group/classic.h"
 #include "group/consumer.h"
+#include "group/regex.h"
 #include "group/regex_view.h"
 #include "group/requests.h"
 #include "group/silence.h"
 #include "wire/consumer_group_heartbeat.h"
+
+#define MATCHING_INTERVAL_MS 250 /* between heartbeats, while a pattern is being matched */
 
 /* librdkafka can omit the rebalance timeout and its partitions when it rejoins right after leaving. Rejecting
  * that would be fatal for the consumer. */
@@ -44,10 +47,11 @@ static int64_t subscription_bytes(const struct wire_str *names, int32_t n)
         return bytes;
 }
 
-static struct refusal check_request(const struct shard *s, const struct group_call *call)
+static struct refusal check_request(const struct group_call *call)
 {
         const struct consumer_group_heartbeat_request *req = call->request;
         const char *invalid = find_invalid_field(req, call->version);
+        cleanup_with(regex_freep) struct regex *re = NULL;
 
         if (invalid)
                 return (struct refusal){KAFKA_INVALID_REQUEST, invalid};
@@ -59,8 +63,7 @@ static struct refusal check_request(const struct shard *s, const struct group_ca
             GROUP_MEMBER_MAX_BYTES)
                 return (struct refusal){KAFKA_INVALID_REQUEST,
                                         "the subscription exceeds 1 MiB: use a regular expression"};
-        if (req->subscribed_topic_regex.len > 0 &&
-            catalog_match(s->env->catalog, req->subscribed_topic_regex, NULL) < 0)
+        if (req->subscribed_topic_regex.len > 0 && regex_new(req->subscribed_topic_regex, &re) < 0)
                 return (struct refusal){
                         KAFKA_INVALID_REGULAR_EXPRESSION,
                         "the pattern is not a valid regular expression of at most 4096 bytes"};
@@ -284,6 +287,8 @@ static void beat(struct group *g, struct consumer_member *m, struct group_call *
         res->member_id = group_call_copy(call, id);
         res->member_epoch = m->progress.epoch;
         res->heartbeat_interval_ms = (int32_t)group_env(g)->options.consumer_heartbeat_interval_ms;
+        if (m->view && m->view->is_behind)
+                res->heartbeat_interval_ms = MIN(res->heartbeat_interval_ms, MATCHING_INTERVAL_MS);
 }
 
 int16_t handle_consumer_heartbeat(struct shard *s, struct group *g, struct group_part *p)
@@ -295,7 +300,7 @@ int16_t handle_consumer_heartbeat(struct shard *s, struct group *g, struct group
                                    *owned = req->topic_partitions.n >= 0 || req->member_epoch == EPOCH_JOIN
                                                     ? &reported
                                                     : NULL;
-        struct refusal refusal = check_request(s, p->call);
+        struct refusal refusal = check_request(p->call);
 
         if (refusal.error == KAFKA_NONE)
                 refusal = req->member_epoch == EPOCH_JOIN ? check_joiner(s, g, req, m)

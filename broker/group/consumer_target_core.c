@@ -47,7 +47,8 @@ static void subscribe(struct plan *p, int32_t member, const struct catalog_topic
 static void subscribe_by_regex(struct plan *p, int32_t member)
 {
         const struct consumer_member *m = p->members[member];
-        const struct partition_set topics = m->view ? m->view->topics : m->target;
+        const struct partition_set topics =
+                m->view && m->view->catalog_version != 0 ? m->view->topics : m->target;
 
         for (int32_t i = 0; i < topics.n; i++)
                 subscribe(p, member,

@@ -24,7 +24,7 @@ struct group_coordinator {
 
 static int add_topic(struct wire_str name, const struct uuid *id, int32_t n_partitions, void *catalog)
 {
-        return catalog_add(catalog, &(struct catalog_topic){name, *id, n_partitions});
+        return catalog_add(catalog, &(struct catalog_topic){name, *id, n_partitions, 0});
 }
 
 static int forget_deleted_topics(struct group_coordinator *c, const struct catalog *now)
@@ -65,6 +65,8 @@ static void update_catalog(struct group_coordinator *c)
         if (!next || metadata_cache_each_topic(c->metadata, add_topic, next) < 0 ||
             (c->env.catalog && forget_deleted_topics(c, next) < 0))
                 return; /* the next event tries again */
+        if (c->env.catalog)
+                catalog_inherit(next, c->env.catalog);
         catalog_free(c->env.catalog);
         c->env.catalog = TAKE_PTR(next);
 }

@@ -79,9 +79,9 @@ void rig_set_topics(struct rig *r, int32_t a_partitions, int32_t b_partitions)
 {
         struct catalog *c = catalog_new(r->env.catalog ? r->env.catalog->version + 1 : 1);
 
-        REQUIRE(catalog_add(c, &(struct catalog_topic){wire_str("a"), {{'a'}}, a_partitions}) == 0);
+        REQUIRE(catalog_add(c, &(struct catalog_topic){wire_str("a"), {{'a'}}, a_partitions, 0}) == 0);
         REQUIRE(b_partitions == 0 ||
-                catalog_add(c, &(struct catalog_topic){wire_str("b"), {{'b'}}, b_partitions}) == 0);
+                catalog_add(c, &(struct catalog_topic){wire_str("b"), {{'b'}}, b_partitions, 0}) == 0);
         catalog_free(r->env.catalog);
         r->env.catalog = c;
 }

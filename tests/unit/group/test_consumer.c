@@ -1,5 +1,7 @@
 #include "fixture.h"
 
+#include <stdio.h>
+
 #define ALL 0x3f
 
 static const struct consumer_group_heartbeat_response *send_beat(struct rig *r,
@@ -149,6 +151,49 @@ static void a_regex_follows_new_topics_and_partitions(void **state)
         assert_int_equal(rig_mask(send_beat(*state, req)->assignment), 0x7f);
 }
 
+/* Replaces the topics with @n whose names begin with "long". */
+static void add_topics(struct rig *r, int n)
+{
+        struct catalog *before = TAKE_PTR(r->env.catalog);
+
+        r->env.catalog = catalog_new(before->version + 1);
+        for (int i = 0; i < n; i++) {
+                char name[64];
+
+                (void)snprintf(name, sizeof(name), "long-name-of-a-topic-%d", i);
+                assert_int_equal(
+                        catalog_add(r->env.catalog,
+                                    &(struct catalog_topic){wire_str(name), {{1, (uint8_t)i}}, 1, 0}),
+                        0);
+        }
+        catalog_inherit(r->env.catalog, before);
+        catalog_free(before);
+}
+
+static void a_long_regex_is_matched_in_slices_and_once_per_name(void **state)
+{
+        struct consumer_group_heartbeat_request req = rig_beat_request(*state, wire_str("x"), 0, 0);
+        const struct consumer_group_heartbeat_response *res;
+        char pattern[4000];
+
+        memset(pattern, 'x', sizeof(pattern));
+        memcpy(pattern, "long.*|", strlen("long.*|"));
+        req.subscribed_topic_names.n = -1;
+        req.subscribed_topic_regex = (struct wire_str){pattern, sizeof(pattern)};
+        add_topics(*state, 20);
+        res = send_beat(*state, req);
+        assert_int_equal(res->assignment->topic_partitions.n, 0);
+        assert_in_range(res->heartbeat_interval_ms, 1, 250);
+        req.member_epoch = res->member_epoch;
+        for (int i = 0; i < 20; i++)
+                rig_advance(*state, 1);
+        res = send_beat(*state, req);
+        assert_int_equal(res->assignment->topic_partitions.n, 20);
+        req.member_epoch = res->member_epoch;
+        add_topics(*state, 21);
+        assert_int_equal(send_beat(*state, req)->assignment->topic_partitions.n, 21);
+}
+
 static bool all_but_b(struct wire_str topic, void *userdata)
 {
         (void)userdata;
@@ -244,6 +289,7 @@ int main(void)
                 rig_test(a_silent_member_that_returns_has_a_full_session_after_the_next_move),
                 rig_test(a_move_of_a_live_group_writes_nothing),
                 rig_test(a_regex_follows_new_topics_and_partitions),
+                rig_test(a_long_regex_is_matched_in_slices_and_once_per_name),
                 rig_test(a_regex_follows_the_acls_across_moves),
                 rig_test(members_with_different_rights_keep_their_topics_in_a_move),
                 rig_test(a_join_without_timeout_and_partitions_is_accepted),

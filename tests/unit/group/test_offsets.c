@@ -81,7 +81,8 @@ static void replace_topic(struct rig *r, const char *name, uint8_t id)
 {
         catalog_free(r->env.catalog);
         r->env.catalog = catalog_new(id + 2U);
-        assert_int_equal(catalog_add(r->env.catalog, &(struct catalog_topic){wire_str(name), {{id}}, 2}), 0);
+        assert_int_equal(catalog_add(r->env.catalog, &(struct catalog_topic){wire_str(name), {{id}}, 2, 0}),
+                         0);
         rig_move(r, true);
 }
 
