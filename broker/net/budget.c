@@ -4,8 +4,8 @@
  * so that what has begun can also end: were memory given out byte by byte, any number of half-sent frames
  * could fill it and none could be completed. Those that wait are served by length, the shortest first. Small
  * frames are counted and never wait, one a connection: what keeps a cluster alive is small. While others
- * wait, a peer is cut off that sends nothing of its frame, or keeps memory for what stands behind an answer
- * that does not leave.
+ * wait, a peer is cut off that sends almost nothing of its frame, or keeps memory for what stands behind an
+ * answer that does not leave.
  *
  * Responses: past half of the limit a connection that has not taken its answers is not read, past the limit
  * none is; a peer that takes nothing meanwhile is cut off. Handlers with large answers ask

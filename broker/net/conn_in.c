@@ -221,7 +221,10 @@ static int conn_receive(struct net_conn *c)
         if (n <= 0)
                 return n == 0 || c->output_ended ? conn_eof(c) : CONN_FAIL(CLOSE_ERROR);
 
-        c->active_ms = c->frame_active_ms = loop_now_ms(c->loop);
+        c->active_ms = loop_now_ms(c->loop);
+        /* A frame's whole length is set aside, so a trickle must not count as progress. */
+        if (c->frame.len / NET_PROGRESS_BYTES != (c->frame.len + (size_t)n) / NET_PROGRESS_BYTES)
+                c->frame_active_ms = c->active_ms;
         direct = c->frame_len > 0 ? MIN((size_t)n, iov[0].iov_len) : 0;
         if (direct > 0) {
                 c->frame.len += direct;

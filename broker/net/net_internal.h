@@ -20,6 +20,7 @@
 
 #define NET_SCRATCH_BYTES     (64 * 1024) /* read at most this much of one connection a wake-up */
 #define NET_SHORT_READ_BYTES  (4 * 1024)  /* where it may have to be put aside while memory is short */
+#define NET_PROGRESS_BYTES    ((size_t)64 * 1024) /* of a frame, in each stall_timeout_ms */
 #define NET_SMALL_FRAME_BYTES (16 * 1024)
 #define NET_FRAMES_PER_PASS   32 /* and hand on at most this many requests */
 #define NET_ACCEPTS_PER_PASS  64

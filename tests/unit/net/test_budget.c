@@ -175,6 +175,32 @@ static void who_stands_still_while_others_wait_is_cut_off(void **state)
         assert_int_equal(n_open, (int64_t)ARRAY_SIZE(still) - slow);
 }
 
+static void a_trickle_is_no_progress(void **state)
+{
+        int64_t slow = closed_because("slow-frame"), queued = frames_queued();
+        cleanup_with(fixture_done) struct fixture f;
+        int trickling[4], waiting;
+
+        (void)state;
+        setup(&f, HANDLER_ECHO);
+        f.limits.stall_timeout_ms = 100;
+        fixture_start(&f, "127.0.0.1");
+        for (size_t i = 0; i < ARRAY_SIZE(trickling); i++)
+                trickling[i] = begin_frame(&f, MIB, 10);
+        WAIT_UNTIL(request_bytes() >= 4 * MIB);
+        waiting = begin_frame(&f, 100 * KIB, 100 * KIB);
+        wait_queued(queued + 1);
+        for (int turn = 0; closed_because("slow-frame") == slow; turn++) {
+                assert_true(turn < 1000);
+                for (size_t i = 0; i < ARRAY_SIZE(trickling); i++)
+                        (void)send(trickling[i], "x", 1, MSG_NOSIGNAL);
+                fixture_pass_time(&f, 10);
+        }
+        for (size_t i = 0; i < ARRAY_SIZE(trickling); i++)
+                (void)close(trickling[i]);
+        (void)close(waiting);
+}
+
 /* A request of @length that waits for its turn. */
 static void send_in_turn(int fd, size_t length)
 {
@@ -470,6 +496,7 @@ int main(void)
                 cmocka_unit_test(half_sent_frames_hold_what_is_allowed_and_small_ones_pass),
                 cmocka_unit_test(the_shortest_goes_on_first),
                 cmocka_unit_test(who_stands_still_while_others_wait_is_cut_off),
+                cmocka_unit_test(a_trickle_is_no_progress),
                 cmocka_unit_test(requests_behind_one_without_an_answer_hold_nobody_up),
                 cmocka_unit_test(a_frame_begun_behind_answers_that_are_not_taken_holds_nobody_up),
                 cmocka_unit_test(a_frame_taken_by_its_handler_is_no_longer_counted),
