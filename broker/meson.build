@@ -15,6 +15,7 @@ broker_lib = static_library('broker', files(
         'server/clock_check_core.c',
         'server/own_address.c',
         'server/config_describe.c',
+        'server/describer.c',
         'server/zk_offsets.c',
         'server/controller_link.c',
         'server/coordinator_topic.c',

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "base/util.h"
 
 #define YEAR_MS      (INT64_C(1000) * 86400 * 365)
@@ -25,7 +26,7 @@ static int take_text(const json_t *v, char *to, char error[DRAIN_BODY_ERROR_SIZE
 {
         if (!json_is_string(v) || json_string_length(v) >= DRAIN_TEXT_SIZE)
                 return fail(error, "drain_id, reason and requested_by must be strings of at most 255 bytes");
-        memcpy(to, json_string_value(v), json_string_length(v) + 1);
+        text_copy(to, DRAIN_TEXT_SIZE, json_string_value(v)); /* it reaches logs and terminals */
         return 0;
 }
 

@@ -37,6 +37,20 @@ struct api_listener {
         struct principal_mapping *mapping; /* of an SSL listener */
 };
 
+struct describe_configs_call {
+        const struct describe_configs_request *request;
+        const struct net_request *net;
+        struct arena *arena; /* for the response */
+        /* Once, on any thread. It frees the call. NULL closes the connection. */
+        void (*done)(const struct describe_configs_response *res, void *userdata);
+        void *userdata;
+        /* For whoever serves it. */
+        void *server;
+        struct loop_task task;
+        struct list link;
+        int sync_error;
+};
+
 /* What the handlers need from the rest of the broker; server.c fills it in. Everything outlives the api. */
 struct api_env {
         struct loop *control_loop;
@@ -65,11 +79,7 @@ struct api_env {
          * (KAFKA-9769). Called on the control loop. */
         void (*prepare_topics)(const struct api_topic *topics, size_t n, void (*fn)(void *fn_userdata),
                                void *fn_userdata, void *userdata);
-        /* Tell the settings that @req asks for: @fn with a response in @a, once, any thread; NULL: out of
-         * memory. */
-        void (*describe_configs)(const struct describe_configs_request *req, struct arena *a,
-                                 void (*fn)(const struct describe_configs_response *res, void *fn_userdata),
-                                 void *fn_userdata, void *userdata);
+        void (*describe_configs)(struct describe_configs_call *call, void *userdata);
         /* Ask the active controller, wherever it is: @body, of @key and @version, lives until @fn, which is
          * called once on any thread. An answer of which @is_refused says that it came from no controller any
          * more, or none, is asked for again for some seconds. @response dies with the call; NULL: nobody

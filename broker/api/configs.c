@@ -18,8 +18,15 @@ static void on_described(const struct describe_configs_response *res, void *user
 void api_handle_describe_configs(struct api_request *r)
 {
         const struct api_env *e = &r->api->env;
+        struct describe_configs_call *call = arena_alloc(&r->arena, 1, sizeof(*call));
 
-        e->describe_configs(r->body, &r->arena, on_described, r, e->userdata);
+        if (!call) {
+                api_abort(r);
+                return;
+        }
+        *call = (struct describe_configs_call){
+                .request = r->body, .net = r->net, .arena = &r->arena, .done = on_described, .userdata = r};
+        e->describe_configs(call, e->userdata);
 }
 
 /* --- changes --- */

@@ -59,6 +59,8 @@ bool acl_filter_is_valid(const struct acl *f)
 
 const char *acl_problem(const struct acl *a)
 {
+        const char *problem;
+
         if (!acl_filter_is_valid(a) || a->resource_type == ACL_ANY ||
             a->resource_pattern_type < ACL_LITERAL || a->operation == ACL_ANY ||
             a->permission_type == ACL_ANY)
@@ -73,8 +75,8 @@ const char *acl_problem(const struct acl *a)
                 return "ZooKeeper cannot store a resource name with a control or private-use character, or "
                        "one "
                        "beyond U+FFEF such as an emoji; use a prefixed ACL";
-        if (acl_host_problem(a->host))
-                return acl_host_problem(a->host);
+        if ((problem = acl_host_problem(a->host)))
+                return problem;
         if (a->resource_type == ACL_CLUSTER && !wire_str_equal(a->resource_name, ACL_CLUSTER_NAME))
                 return "the cluster resource must be named " ACL_CLUSTER_NAME;
         return memchr(a->principal.data, ':', (size_t)a->principal.len) ? NULL

@@ -53,7 +53,7 @@ static int read_tree(struct zk_admin *z, const struct mirror_core *cache, const 
 {
         cleanup_with(arena_donep) struct arena a = {0};
         struct records all;
-        int r = records_read(z, cache, parent, &a, &all);
+        int r = records_read((struct records_source){z, cache, 0}, parent, &a, &all);
 
         if (r < 0 && all.n == 0)
                 return note_znode(znodes, parent, &(struct zk_value){.r = r});

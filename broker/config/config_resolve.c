@@ -56,6 +56,9 @@ static int take_synonyms(struct broker_config *c)
                 c->log_flush_interval_ms = c->log_flush_scheduler_interval_ms;
         if (c->broker_id < 0)
                 c->broker_id = c->node_id;
+        /* A password alone would protect nothing. */
+        if (!given(c, "zookeeper.set.acl"))
+                c->zookeeper_set_acl = c->zookeeper_digest_file[0] != '\0';
         /* A negative synonym means no limit, for which retention.ms accepts only -1. */
         c->log_retention_ms = MAX(c->log_retention_ms, INT64_C(-1));
         return decides(c, "log.dir", "log.dirs") ? replace(&c->log_dirs, c->log_dir) : 0;

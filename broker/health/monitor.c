@@ -136,8 +136,8 @@ static void examine_followers(struct health_monitor *m, struct health_peers *ret
                 if (!health_peers_contain(&m->status.slow_followers, b->id))
                         slog_warning("follower-limits-producers",
                                      "a slow follower holds producers back, and will leave the ISR if the "
-                                     "minimum allows; "
-                                     "check its link and its disk",
+                                     "minimum allows; check its link, its disk, and moves or consumers that "
+                                     "share them",
                                      SL_INT("follower", b->id));
         }
 }

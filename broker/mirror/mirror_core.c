@@ -204,6 +204,16 @@ void mirror_core_forget_broken(struct mirror_core *c)
                 n->is_stale |= n->awaits_repair;
 }
 
+static void note_loss(struct mirror_core *c, const struct mirror_node *n)
+{
+        c->lost[__builtin_ctz(n->scope)] = n->since;
+}
+
+bool mirror_core_has_lost(const struct mirror_core *c, enum mirror_scope scope, uint64_t since)
+{
+        return c->lost[__builtin_ctz(scope)] > since;
+}
+
 int mirror_core_store(struct mirror_core *c, struct mirror_node *n, const struct zk_value *v)
 {
         bool is_new = v->r != n->value.r || v->mzxid != n->value.mzxid;
@@ -216,6 +226,8 @@ int mirror_core_store(struct mirror_core *c, struct mirror_node *n, const struct
                 memcpy(data, v->data ?: "", v->len);
                 free((char *)n->value.data);
                 n->since = c->clock + 1;
+                if (n->value.r == 0 && v->r < 0)
+                        note_loss(c, n);
                 c->changed |= n->scope;
         }
         n->needs_listing |= n->depth > 0 && (is_new || v->cversion != n->value.cversion);
@@ -253,6 +265,7 @@ int mirror_core_store_listing(struct mirror_core *c, struct mirror_node *folder,
                 free((char *)child->value.data);
                 child->value = (struct zk_value){.r = -ENOENT};
                 child->since = ++c->clock; /* after `seen`, because a listing is no proof */
+                note_loss(c, child);
                 c->changed |= child->scope;
         }
         folder->needs_listing = false;
@@ -286,8 +299,14 @@ void mirror_core_sweep(struct mirror_core *c, unsigned scopes)
                         sweep(c, root);
 }
 
-int mirror_core_list(const struct mirror_core *c, const char *path, struct arena *a, char ***ret_names,
-                     struct zk_value **ret_values, size_t *ret_n)
+static bool is_listed(const struct mirror_node *n, uint64_t since)
+{
+        return n->value.r != -ENOENT && n->value.r != -EAGAIN &&
+               (n->since > since || n->value.r < 0 || n->value.n_children > 0);
+}
+
+int mirror_core_list(const struct mirror_core *c, const char *path, uint64_t since, struct arena *a,
+                     char ***ret_names, struct zk_value **ret_values, size_t *ret_n)
 {
         const struct mirror_node *folder = NULL;
         size_t count = 0;
@@ -303,16 +322,17 @@ int mirror_core_list(const struct mirror_core *c, const char *path, struct arena
         if (!folder)
                 return 0;
         mirror_for_each (n, &folder->children)
-                count++;
+                count += is_listed(n, since);
         *ret_names = arena_alloc(a, count + 1, sizeof(char *));
         *ret_values = arena_alloc(a, count + 1, sizeof(struct zk_value));
         mirror_for_each (n, &folder->children) {
-                char *name = arena_strndup(a, mirror_node_name(n), strlen(mirror_node_name(n)));
+                char *name;
 
+                if (!is_listed(n, since))
+                        continue;
+                name = arena_strndup(a, mirror_node_name(n), strlen(mirror_node_name(n)));
                 if (!name || !*ret_names || !*ret_values)
                         return -ENOMEM;
-                if (n->value.r == -ENOENT || n->value.r == -EAGAIN)
-                        continue;
                 r = r ?: n->value.r;
                 (*ret_names)[*ret_n] = name;
                 (*ret_values)[(*ret_n)++] = n->value;

@@ -15,6 +15,8 @@
 /* Begins the text that replaces a missing znode. The last value follows. No release can parse the whole. */
 #define MIRROR_MISSING_PREFIX "DELETED, was: "
 
+#define MIRROR_N_SCOPES 5
+
 /* Bits of a set. */
 enum mirror_scope {
         MIRROR_TOPICS = 1 << 0, /* assignments and settings */
@@ -49,7 +51,7 @@ struct mirror_core {
         struct list roots;
         struct mirror_node *assignments, *settings, *brokers; /* three of the roots */
         struct mirror_node *defaults[3]; /* of the cluster, of this broker, and the remembered ones */
-        uint64_t clock;
+        uint64_t clock, lost[MIRROR_N_SCOPES];
         bool has_broken;  /* a node has been found to await a repair since mirror_core_forget_broken() */
         unsigned changed; /* the scopes in which a value has changed; the caller resets it */
 };
@@ -87,6 +89,9 @@ void mirror_core_sweep(struct mirror_core *c, unsigned scopes);
 bool mirror_core_remembers(const struct mirror_core *c, const char *path);
 bool mirror_node_is_missing(const struct mirror_node *n);
 bool mirror_core_has_topic(const struct mirror_core *c, const char *topic);
-/* The children of a folder, whose values are borrowed. -EPERM if it or one of them is denied. */
-int mirror_core_list(const struct mirror_core *c, const char *path, struct arena *a, char ***ret_names,
-                     struct zk_value **ret_values, size_t *ret_n) must_check;
+/* Whether a znode of @scope has been deleted or denied after the clock @since. */
+bool mirror_core_has_lost(const struct mirror_core *c, enum mirror_scope scope, uint64_t since);
+/* The children of a folder that have changed after the clock @since or have children, or all for 0. Their
+ * values are borrowed. -EPERM if the folder or any child is denied. */
+int mirror_core_list(const struct mirror_core *c, const char *path, uint64_t since, struct arena *a,
+                     char ***ret_names, struct zk_value **ret_values, size_t *ret_n) must_check;

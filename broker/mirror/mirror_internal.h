@@ -6,7 +6,6 @@
 
 #include "mirror/mirror.h"
 
-#define MIRROR_N_SCOPES      5
 #define MIRROR_N_WATCHES     8
 #define MIRROR_MAX_LISTENERS 4
 

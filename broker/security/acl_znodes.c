@@ -110,7 +110,9 @@ static int update_kind(const struct mirror_core *cache, uint64_t since, struct a
                         kind.resource_name = keep(&set->arena, mirror_node_name(n));
                         r = load_resource(kind, &n->value, set);
                 }
-        return r ?: drop_deleted(cache, folder, kind, set);
+        return r == 0 && mirror_core_has_lost(cache, MIRROR_ACLS, since)
+                       ? drop_deleted(cache, folder, kind, set)
+                       : r;
 }
 
 int acls_update(const struct mirror_core *cache, uint64_t since, struct acl_set *set)
@@ -125,7 +127,7 @@ int acls_update(const struct mirror_core *cache, uint64_t since, struct acl_set 
                 struct records all;
 
                 parent_path(&kind, parent);
-                r = records_read(NULL, cache, parent, &a, &all);
+                r = records_read((struct records_source){NULL, cache, UINT64_MAX}, parent, &a, &all);
         }
         for (int i = 2 * ACL_TOPIC; r == 0 && i < 2 * N_ACL_RESOURCES; i++)
                 r = update_kind(cache, since, kind_at(i), set);

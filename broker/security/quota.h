@@ -37,10 +37,15 @@ struct quota_set { /* all zero: empty */
         struct arena arena;
         struct quota *first;
         size_t count;
-        struct map *enforced; /* by kind and entity; NULL if there are none */
+        struct map *by_entity;
+        struct map *enforced; /* by kind and entity */
 };
 
-int quota_set_add(struct quota_set *s, struct quota *q) must_check; /* @q outlives the set; -ENOMEM */
+/* Copies @q, in place of the entity's earlier values. The entity stays listed if none is set. After -ENOMEM,
+ * repeat the call. */
+int quota_set_put(struct quota_set *s, const struct quota *q) must_check;
+bool quota_set_enforces_any(const struct quota_set *s);
+bool quota_is_empty(const struct quota *q);
 void quota_set_done(struct quota_set *s);
 
 struct quota_bucket {

@@ -33,28 +33,70 @@ static void make_key(enum quota_kind kind, struct wire_str user, struct wire_str
         ret->len = (size_t)(at - ret->data);
 }
 
-int quota_set_add(struct quota_set *s, struct quota *q)
+bool quota_is_empty(const struct quota *q)
 {
-        const struct wire_str *names = q->entity.names;
-        struct key key;
+        for (int kind = 0; kind < N_QUOTA_KINDS; kind++)
+                if (q->values[kind] >= 0)
+                        return false;
+        return true;
+}
 
+static struct quota *add_entity(struct quota_set *s, const struct quota *from, const struct key *key)
+{
+        struct quota *q = arena_alloc(&s->arena, 1, sizeof(*q));
+
+        if (!q)
+                return NULL;
+        *q = *from;
+        for (struct wire_str *name = q->entity.names; name < q->entity.names + N_QUOTA_TYPES; name++)
+                if (name->len > 0 && !(name->data = arena_strndup(&s->arena, name->data, (size_t)name->len)))
+                        return NULL;
+        if (map_put(s->by_entity, key->data, key->len, q) < 0)
+                return NULL;
         q->next = s->first;
         s->first = q;
         s->count++;
-        for (enum quota_kind kind = QUOTA_PRODUCE; kind <= QUOTA_FETCH; kind++) {
-                if (q->values[kind] < 0 || names[QUOTA_IP].len != 0)
-                        continue;
-                if (!s->enforced)
-                        s->enforced = map_new();
+        return q;
+}
+
+int quota_set_put(struct quota_set *s, const struct quota *q)
+{
+        const struct wire_str *names = q->entity.names;
+        const bool is_ip = names[QUOTA_IP].len != 0;
+        struct quota *kept;
+        struct key key;
+
+        s->by_entity = s->by_entity ?: map_new();
+        s->enforced = s->enforced ?: map_new();
+        if (!s->by_entity || !s->enforced)
+                return -ENOMEM;
+        make_key(is_ip ? QUOTA_CONNECTIONS : QUOTA_PRODUCE, names[is_ip ? QUOTA_IP : QUOTA_USER],
+                 names[QUOTA_CLIENT_ID], &key);
+        kept = map_get(s->by_entity, key.data, key.len);
+        if (!kept && quota_is_empty(q))
+                return 0;
+        kept = kept ?: add_entity(s, q, &key);
+        if (!kept)
+                return -ENOMEM;
+        memcpy(kept->values, q->values, sizeof(q->values));
+        for (enum quota_kind kind = QUOTA_PRODUCE; !is_ip && kind <= QUOTA_FETCH; kind++) {
                 make_key(kind, names[QUOTA_USER], names[QUOTA_CLIENT_ID], &key);
-                if (!s->enforced || map_set(s->enforced, key.data, key.len, q, NULL) < 0)
+                if (q->values[kind] < 0)
+                        (void)map_remove(s->enforced, key.data, key.len);
+                else if (map_set(s->enforced, key.data, key.len, kept, NULL) < 0)
                         return -ENOMEM;
         }
         return 0;
 }
 
+bool quota_set_enforces_any(const struct quota_set *s)
+{
+        return s->enforced && map_count(s->enforced) > 0;
+}
+
 void quota_set_done(struct quota_set *s)
 {
+        map_free(s->by_entity);
         map_free(s->enforced);
         arena_done(&s->arena);
         *s = (struct quota_set){0};

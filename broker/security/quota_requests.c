@@ -83,24 +83,24 @@ static int describe(const struct quota *q, struct arena *a, struct describe_clie
         return 0;
 }
 
-int quotas_describe(struct zk_admin *z, const struct describe_client_quotas_request *req,
-                    struct quota_set *scratch, struct describe_client_quotas_response *res)
+int quotas_describe(const struct quota_set *set, int error, const struct describe_client_quotas_request *req,
+                    struct arena *a, struct describe_client_quotas_response *res)
 {
         struct filter filter = {.strict = req->strict};
 
         res->error_code = read_filter(req, &filter, &res->error_message);
         if (res->error_code == KAFKA_NONE)
-                res->error_code = record_error(quotas_load(z, NULL, scratch), &res->error_message);
+                res->error_code = record_error(error, &res->error_message);
         if (res->error_code != KAFKA_NONE) {
                 res->entries.n = -1;
                 return 0;
         }
-        res->entries.items = WIRE_NEW(&scratch->arena, describe_client_quotas_response_entry, scratch->count);
+        res->entries.items = WIRE_NEW(a, describe_client_quotas_response_entry, set->count);
         if (!res->entries.items)
                 return -ENOMEM;
-        for (const struct quota *q = scratch->first; q; q = q->next)
-                if (matches(&filter, &q->entity) &&
-                    describe(q, &scratch->arena, &res->entries.items[res->entries.n++]) < 0)
+        for (const struct quota *q = set->first; q; q = q->next)
+                if (matches(&filter, &q->entity) && !quota_is_empty(q) &&
+                    describe(q, a, &res->entries.items[res->entries.n++]) < 0)
                         return -ENOMEM;
         return 0;
 }

@@ -43,8 +43,7 @@ static int decode_name(const char *znode, struct arena *a, struct wire_str *ret)
 }
 
 struct loader {
-        struct zk_admin *zk;
-        const struct mirror_core *cache;
+        struct records_source from;
         struct quota_set *set;
         struct arena *scratch;
 };
@@ -53,28 +52,23 @@ struct loader {
 static int load_folder(const struct loader *l, const char *path, enum quota_type type, const char *user,
                        struct records *all)
 {
-        struct arena *a = &l->set->arena;
-        int r = records_read(l->zk, l->cache, path, l->scratch, all);
+        struct arena *a = l->scratch;
+        int r = records_read(l->from, path, l->scratch, all);
 
         for (size_t i = 0; r == 0 && i < all->n; i++) {
-                struct quota q = {0}, *kept;
-                int n = quota_decode(&all->values[i], &q);
+                struct quota q = {0};
 
-                if (n == 0)
-                        continue;
-                if (n < 0)
+                if (quota_decode(&all->values[i], &q) < 0)
                         slog_error("quota-malformed",
                                    "a znode has an invalid quota, which is ignored; set it again or delete "
                                    "the znode",
                                    SL_STR("parent", path), SL_STR("name", all->names[i]));
-                kept = arena_alloc(a, 1, sizeof(*kept));
-                if (!kept || decode_name(all->names[i], a, &q.entity.names[type]) < 0 ||
+                if (decode_name(all->names[i], a, &q.entity.names[type]) < 0 ||
                     (user && decode_name(user, a, &q.entity.names[QUOTA_USER]) < 0))
                         return -ENOMEM;
-                *kept = q;
                 /* A name that decodes to nothing would make the quota apply to other clients. */
                 if (q.entity.names[type].len != 0 && (!user || q.entity.names[QUOTA_USER].len != 0))
-                        r = quota_set_add(l->set, kept);
+                        r = quota_set_put(l->set, &q);
         }
         return r;
 }
@@ -98,10 +92,10 @@ static int load_clients_of(const struct loader *l, const struct records *users)
         return r;
 }
 
-int quotas_load(struct zk_admin *z, const struct mirror_core *cache, struct quota_set *set)
+int quotas_load(const struct mirror_core *cache, uint64_t since, struct quota_set *set)
 {
         cleanup_with(arena_donep) struct arena scratch = {0};
-        const struct loader l = {z, cache, set, &scratch};
+        const struct loader l = {{NULL, cache, since}, set, &scratch};
         int r = 0;
 
         for (enum quota_type type = 0; r == 0 && type < N_QUOTA_TYPES; type++) {

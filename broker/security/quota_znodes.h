@@ -10,8 +10,8 @@
 /* Sets q->values, and returns how many are set. -EBADMSG: something is malformed; the valid values are set.
  */
 int quota_decode(const struct zk_value *v, struct quota *q) must_check;
-/* Adds every entity that has a quota. It logs malformed znodes. */
-int quotas_load(struct zk_admin *z, const struct mirror_core *cache, struct quota_set *set) must_check;
+/* Puts the entities into @set whose znodes have changed after the clock @since. It logs malformed znodes. */
+int quotas_load(const struct mirror_core *cache, uint64_t since, struct quota_set *set) must_check;
 /* Applies the valid operations of @change, and keeps the znode's other settings. Errors: see record_error().
  */
 int quota_store(struct zk_admin *z, const struct quota_entity *e,

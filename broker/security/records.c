@@ -8,16 +8,16 @@
 
 #define ATTEMPTS 20
 
-int records_read(struct zk_admin *z, const struct mirror_core *cache, const char *parent, struct arena *a,
-                 struct records *ret)
+int records_read(struct records_source from, const char *parent, struct arena *a, struct records *ret)
 {
         const char **paths;
         int r;
 
         *ret = (struct records){0};
-        if (cache)
-                return mirror_core_list(cache, parent, a, &ret->names, &ret->values, &ret->n);
-        r = zk_admin_children(z, parent, a, &ret->names, &ret->n);
+        if (from.cache)
+                return mirror_core_list(from.cache, parent, from.since, a, &ret->names, &ret->values,
+                                        &ret->n);
+        r = zk_admin_children(from.z, parent, a, &ret->names, &ret->n);
         if (r < 0 && r != -ENOENT)
                 return r;
         ret->values = arena_alloc(a, ret->n + 1, sizeof(*ret->values));
@@ -29,7 +29,7 @@ int records_read(struct zk_admin *z, const struct mirror_core *cache, const char
                 if (!paths[i])
                         return -ENOMEM;
         }
-        return zk_admin_get_all(z, paths, ret->n, a, ret->values);
+        return zk_admin_get_all(from.z, paths, ret->n, a, ret->values);
 }
 
 static int change_once(struct zk_admin *z, const struct record_change *c)

@@ -15,10 +15,16 @@ struct records {
         size_t n;
 };
 
-/* All children of @parent, which need not exist. With a @cache, @z is not used. After -EPERM, *@ret has the
+struct records_source {
+        struct zk_admin *z; /* used only without a cache */
+        const struct mirror_core *cache;
+        uint64_t since; /* see mirror_core_list() */
+};
+
+/* The children of @parent, which need not exist. After -EPERM, *@ret has the
  * children, if they could be listed. */
-int records_read(struct zk_admin *z, const struct mirror_core *cache, const char *parent, struct arena *a,
-                 struct records *ret) must_check;
+int records_read(struct records_source from, const char *parent, struct arena *a, struct records *ret)
+        must_check;
 
 struct record_change {
         const char *path, *notification_prefix, *notification;

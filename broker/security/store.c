@@ -26,6 +26,8 @@ struct security_store {
         unsigned stale;                       /* the scopes to load, whatever their version */
         uint64_t acls_loaded, clients_loaded; /* versions of the mirror */
         uint64_t acls_clock;                  /* of the mirror, when `acls` last equalled it */
+        uint64_t users_clock, quotas_clock;   /* the same */
+        int users_error, quotas_error;        /* of the last load */
         int64_t kept_up_ms;
         size_t n_unenforced[N_QUOTA_KINDS]; /* as last logged */
         _Atomic bool running, ready, has_quotas;
@@ -79,43 +81,59 @@ static int reload_acls(struct security_store *s)
         return r;
 }
 
-/* Under the lock. Out of memory, the user's absence still closes its connections. */
-static void note_deletions(struct security_store *s, json_t *old)
+static const char *deletion_key(const char *user, enum sasl_mechanism m, char out[RECORD_PATH_SIZE])
 {
-        const char *name;
-        json_t *settings;
-
-        s->deletions = s->deletions ?: json_object();
-        json_object_foreach(old, name, settings)
-        {
-                for (enum sasl_mechanism m = SASL_SCRAM_SHA_256; m <= SASL_SCRAM_SHA_512; m++)
-                        if (json_object_get(settings, sasl_mechanism_names[m]) &&
-                            !json_object_get(json_object_get(s->users, name), sasl_mechanism_names[m])) {
-                                char key[RECORD_PATH_SIZE];
-
-                                (void)snprintf(key, sizeof(key), "%d %s", m, name);
-                                (void)json_object_set_new_nocheck(s->deletions, key,
-                                                                  json_integer(s->users_version));
-                        }
-        }
+        (void)snprintf(out, RECORD_PATH_SIZE, "%d %s", m, user);
+        return out;
 }
 
-static int reload_users(struct security_store *s)
+/* Under the lock. Out of memory, the user's absence still closes its connections. */
+static void note_deletions(struct security_store *s, const char *user, const json_t *before,
+                           const json_t *now)
 {
-        json_auto_t *fresh = NULL;
-        json_t *old = s->users;
-        int r = users_load(NULL, mirror_lock(s->mirror), &fresh);
+        char key[RECORD_PATH_SIZE];
 
-        mirror_unlock(s->mirror);
+        s->deletions = s->deletions ?: json_object();
+        for (enum sasl_mechanism m = SASL_SCRAM_SHA_256; m <= SASL_SCRAM_SHA_512; m++)
+                if (json_object_get(before, sasl_mechanism_names[m]) &&
+                    !json_object_get(now, sasl_mechanism_names[m]))
+                        (void)json_object_set_new_nocheck(s->deletions, deletion_key(user, m, key),
+                                                          json_integer(s->users_version));
+}
+
+/* Only a new beginning shows which znodes are gone. */
+static uint64_t changes_since(const struct mirror_core *cache, uint64_t loaded_clock)
+{
+        return mirror_core_has_lost(cache, MIRROR_CLIENTS, loaded_clock) ? 0 : loaded_clock;
+}
+
+static int reload_users(struct security_store *s, const struct mirror_core *cache)
+{
+        const uint64_t since = changes_since(cache, s->users_clock);
+        json_auto_t *read = NULL;
+        json_t *named;
+        int r = users_load((struct records_source){NULL, cache, since}, &read);
+
         if (r < 0)
                 return r;
         pthread_rwlock_wrlock(&s->lock);
-        s->users = TAKE_PTR(fresh);
         s->users_version++;
-        note_deletions(s, old);
+        named = since > 0 ? read : s->users;
+        for (void *it = json_object_iter(named); it; it = json_object_iter_next(named, it)) {
+                const char *user = json_object_iter_key(it);
+
+                note_deletions(s, user, json_object_get(s->users, user), json_object_get(read, user));
+        }
+        if (since == 0) {
+                json_decref(s->users);
+                s->users = json_incref(read);
+        } else if (json_object_update(s->users, read) < 0) {
+                r = -ENOMEM;
+        }
         pthread_rwlock_unlock(&s->lock);
-        json_decref(old);
-        return 0;
+        if (r == 0)
+                s->users_clock = cache->clock;
+        return r;
 }
 
 static void report_unenforced(struct security_store *s)
@@ -134,20 +152,26 @@ static void report_unenforced(struct security_store *s)
         }
 }
 
-static int reload_quotas(struct security_store *s)
+static int reload_quotas(struct security_store *s, const struct mirror_core *cache)
 {
+        const uint64_t since = changes_since(cache, s->quotas_clock);
         cleanup_with(quota_set_done) struct quota_set fresh = {0};
-        struct quota_set old = s->quotas;
-        int r = quotas_load(NULL, mirror_lock(s->mirror), &fresh);
+        int r = since == 0 ? quotas_load(cache, 0, &fresh) : 0;
 
-        mirror_unlock(s->mirror);
+        pthread_mutex_lock(&s->quota_lock);
+        if (since > 0) {
+                r = quotas_load(cache, since, &s->quotas);
+        } else if (r == 0) {
+                const struct quota_set old = s->quotas;
+
+                s->quotas = fresh;
+                fresh = old;
+        }
+        s->has_quotas = quota_set_enforces_any(&s->quotas);
+        pthread_mutex_unlock(&s->quota_lock);
         if (r < 0)
                 return r;
-        pthread_mutex_lock(&s->quota_lock);
-        s->quotas = fresh;
-        s->has_quotas = fresh.enforced != NULL;
-        pthread_mutex_unlock(&s->quota_lock);
-        fresh = old;
+        s->quotas_clock = cache->clock;
         report_unenforced(s);
         return 0;
 }
@@ -164,27 +188,40 @@ static void retry_quotas(struct security_store *s, const char *why, int r)
 
 static int reload_clients(struct security_store *s)
 {
-        int r = s->o.needs_users ? reload_users(s) : 0, quotas_r = reload_quotas(s);
+        const struct mirror_core *cache = mirror_lock(s->mirror);
 
-        if (quotas_r < 0)
-                retry_quotas(s, why_unloaded(quotas_r), quotas_r);
-        return r;
+        s->users_error = reload_users(s, cache);
+        s->quotas_error = reload_quotas(s, cache);
+        mirror_unlock(s->mirror);
+        if (s->quotas_error < 0)
+                retry_quotas(s, why_unloaded(s->quotas_error), s->quotas_error);
+        return s->o.needs_users ? s->users_error : 0;
 }
 
+static bool is_loaded(struct security_store *s, enum mirror_scope scope, uint64_t loaded)
+{
+        return !(s->stale & scope) && mirror_version(s->mirror, scope) <= loaded;
+}
+
+/* @syncs: look at ZooKeeper even if the mirror has reported no change. */
 static int load(struct security_store *s, enum mirror_scope scope, int (*reload)(struct security_store *s),
-                uint64_t *loaded)
+                uint64_t *loaded, bool syncs)
 {
         bool is_needed = scope == MIRROR_ACLS ? s->o.authorizes : s->o.needs_users;
         struct mirror_sync sync = {.scopes = scope};
         int sync_r, r;
 
-        if (!(s->stale & scope) && mirror_version(s->mirror, scope) <= *loaded)
+        if (!syncs && is_loaded(s, scope, *loaded))
+                return 0;
+        sync_r = mirror_sync(s->mirror, &sync);
+        if (sync_r == 0 && is_loaded(s, scope, *loaded))
                 return 0;
         s->stale &= ~(unsigned)scope;
-        sync_r = mirror_sync(s->mirror, &sync);
         *loaded = sync.version;
-        if (sync_r < 0 && scope == MIRROR_CLIENTS)
+        if (sync_r < 0 && scope == MIRROR_CLIENTS) {
+                s->users_error = s->quotas_error = sync_r;
                 retry_quotas(s, sync.why, sync_r);
+        }
         r = sync_r ?: reload(s);
         if (r == 0)
                 return 0;
@@ -211,8 +248,8 @@ static int refresh(struct loop *l, void *userdata)
         /* For tools that expect these folders. The broker's own writes create them too. */
         for (int i = 0; !s->ready && s->o.authorizes && i < FEED_CONFIGS; i++)
                 (void)!zk_admin_create(s->admin, notification_feeds[i].folder, NULL);
-        r = load(s, MIRROR_CLIENTS, reload_clients, &s->clients_loaded);
-        if (load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded) == 0 && r == 0)
+        r = load(s, MIRROR_CLIENTS, reload_clients, &s->clients_loaded, false);
+        if (load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded, false) == 0 && r == 0)
                 s->ready = true;
         return 0;
 }
@@ -240,12 +277,9 @@ static void keep_up(void *userdata)
 static int answer_acls(struct security_store *s, struct security_request *q, struct arena *scratch)
 {
         struct acl_source from = {.z = s->admin, .set = &s->acls, .keep_up = keep_up, .userdata = s};
-        struct mirror_sync sync = {.scopes = MIRROR_ACLS};
 
         /* A client must see what it has just written through another broker. */
-        from.error = mirror_sync(s->mirror, &sync);
-        if (from.error == 0)
-                from.error = load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded);
+        from.error = load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded, true);
         s->kept_up_ms = clock_mono_ms();
         if (q->key == KEY_DESCRIBE_ACLS)
                 return acls_describe(&from, q->body, scratch, q->response);
@@ -253,20 +287,22 @@ static int answer_acls(struct security_store *s, struct security_request *q, str
                                          : acls_delete(&from, q->body, scratch, q->response);
 }
 
-static int answer(struct security_store *s, struct security_request *q, struct arena *scratch,
-                  struct quota_set *quotas)
+static int answer(struct security_store *s, struct security_request *q, struct arena *scratch)
 {
+        /* As for ACLs. A failure is left in the store. */
+        if (q->key == KEY_DESCRIBE_USER_SCRAM_CREDENTIALS || q->key == KEY_DESCRIBE_CLIENT_QUOTAS)
+                (void)load(s, MIRROR_CLIENTS, reload_clients, &s->clients_loaded, true);
         switch (q->key) {
         case KEY_DESCRIBE_ACLS:
         case KEY_CREATE_ACLS:
         case KEY_DELETE_ACLS:
                 return answer_acls(s, q, scratch);
         case KEY_DESCRIBE_USER_SCRAM_CREDENTIALS:
-                return users_describe(s->admin, q->body, scratch, q->response);
+                return users_describe(s->users, s->users_error, q->body, scratch, q->response);
         case KEY_DESCRIBE_CLIENT_QUOTAS:
-                return quotas_describe(s->admin, q->body, quotas, q->response);
+                return quotas_describe(&s->quotas, s->quotas_error, q->body, scratch, q->response);
         case KEY_ALTER_CLIENT_QUOTAS:
-                return quotas_alter(s->admin, q->body, &quotas->arena, q->response);
+                return quotas_alter(s->admin, q->body, scratch, q->response);
         default:
                 return users_alter(s->admin, q->body, scratch, q->response);
         }
@@ -275,16 +311,16 @@ static int answer(struct security_store *s, struct security_request *q, struct a
 static void serve(void *userdata)
 {
         cleanup_with(arena_donep) struct arena scratch = {0};
-        cleanup_with(quota_set_done) struct quota_set quotas = {0};
         struct security_request *q = userdata;
         struct security_store *s = q->store;
         bool changes_acls = q->key == KEY_CREATE_ACLS || q->key == KEY_DELETE_ACLS;
         bool changes_users = q->key == KEY_ALTER_USER_SCRAM_CREDENTIALS;
         bool changes_quotas = q->key == KEY_ALTER_CLIENT_QUOTAS;
-        int r = s->running ? answer(s, q, &scratch, &quotas) : -ECANCELED;
+        int r = s->running ? answer(s, q, &scratch) : -ECANCELED;
 
         s->stale |= changes_acls ? MIRROR_ACLS : changes_users || changes_quotas ? MIRROR_CLIENTS : 0U;
-        refresh(NULL, s); /* a change is in force here before it is acknowledged */
+        if (changes_acls || changes_users || changes_quotas)
+                refresh(NULL, s); /* a change is in force here before it is acknowledged */
         q->done(r < 0 ? NULL : q->response, q->userdata); /* may free @q */
         if (r == 0 && changes_acls) {
                 mirror_purge(s->mirror, FEED_LITERAL);
@@ -417,10 +453,10 @@ bool security_store_has_deleted(struct security_store *s, const char *user, enum
         char key[RECORD_PATH_SIZE];
         bool deleted;
 
-        (void)snprintf(key, sizeof(key), "%d %s", m, user);
         pthread_rwlock_rdlock(&s->lock);
-        deleted = !users_find(s->users, wire_str(user), m, &credential) ||
-                  json_integer_value(json_object_get(s->deletions, key)) > since_version;
+        deleted =
+                !users_find(s->users, wire_str(user), m, &credential) ||
+                json_integer_value(json_object_get(s->deletions, deletion_key(user, m, key))) > since_version;
         pthread_rwlock_unlock(&s->lock);
         return deleted;
 }

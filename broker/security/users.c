@@ -33,11 +33,11 @@ char *users_encode_name(struct wire_str name, char *out)
         return out;
 }
 
-int users_load(struct zk_admin *z, const struct mirror_core *cache, json_t **ret)
+int users_load(struct records_source from, json_t **ret)
 {
         cleanup_with(arena_donep) struct arena a = {0};
         struct records all;
-        int r = records_read(z, cache, ZNODE_USERS, &a, &all);
+        int r = records_read(from, ZNODE_USERS, &a, &all);
 
         *ret = json_object();
         for (size_t i = 0; r == 0 && i < all.n; i++) {
@@ -45,7 +45,7 @@ int users_load(struct zk_admin *z, const struct mirror_core *cache, json_t **ret
                 json_t *settings = json_object_get(root, "config");
 
                 users_decode_name(all.names[i]);
-                if (settings && json_object_set_nocheck(*ret, all.names[i], settings) < 0)
+                if (json_object_set_nocheck(*ret, all.names[i], settings ?: json_null()) < 0)
                         r = -ENOMEM;
         }
         return r;
@@ -78,13 +78,12 @@ static int describe_user(const json_t *users, struct wire_str name, struct arena
         return 0;
 }
 
-int users_describe(struct zk_admin *z, const struct describe_user_scram_credentials_request *req,
+int users_describe(json_t *users, int error, const struct describe_user_scram_credentials_request *req,
                    struct arena *a, struct describe_user_scram_credentials_response *res)
 {
-        json_auto_t *users = NULL;
         int r = 0;
 
-        res->error_code = record_error(users_load(z, NULL, &users), &res->error_message);
+        res->error_code = record_error(error, &res->error_message);
         if (res->error_code != KAFKA_NONE)
                 return 0;
         res->results.items = WIRE_NEW(a, describe_user_scram_credentials_response_result,

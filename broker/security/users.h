@@ -4,22 +4,23 @@
 #include <jansson.h>
 
 #include "auth/scram.h"
+#include "security/records.h"
 #include "wire/alter_user_scram_credentials.h"
 #include "wire/describe_user_scram_credentials.h"
-#include "mirror/mirror_core.h"
 
 #define USERS_PER_REQUEST_MAX 1000
 
-/* An object from user name to that user's settings. The caller releases it, also after an error. */
-int users_load(struct zk_admin *z, const struct mirror_core *cache, json_t **ret) must_check;
+/* An object from user name to that user's settings, or to null. The caller releases it, also after an error.
+ */
+int users_load(struct records_source from, json_t **ret) must_check;
 bool users_find(const json_t *users, struct wire_str name, enum sasl_mechanism m,
                 struct scram_credential *ret);
 void users_decode_name(char *znode_name); /* in place */
 /* Percent-encodes as Kafka does, into at most 3 * name.len + 1 bytes. Returns the end of the text. */
 char *users_encode_name(struct wire_str name, char *out);
 
-/* These report failures in the response and return only -ENOMEM. */
-int users_describe(struct zk_admin *z, const struct describe_user_scram_credentials_request *req,
+/* These report failures in the response and return only -ENOMEM. @error: why @users is not current. */
+int users_describe(json_t *users, int error, const struct describe_user_scram_credentials_request *req,
                    struct arena *a, struct describe_user_scram_credentials_response *res) must_check;
 int users_alter(struct zk_admin *z, const struct alter_user_scram_credentials_request *req, struct arena *a,
                 struct alter_user_scram_credentials_response *res) must_check;

@@ -1,7 +1,7 @@
-/* A request reads the znodes of all its resources at once and is answered when all have been read. Control
- * loop. */
+/* Fills in the response; see the header. */
 #include "server/config_describe.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,13 +9,12 @@
 #include "base/clock.h"
 #include "base/replication_core.h"
 #include "config/remembered_core.h"
-#include "controller/controller.h"
+#include "mirror/effective_core.h"
 #include "wire/describe_configs.h"
 #include "wire/error.h"
 #include "zk/znode.h"
 
-#define TEXT_SIZE     1024
-#define MAX_RESOURCES 10000
+#define TEXT_SIZE 1024
 
 struct describe;
 
@@ -26,34 +25,18 @@ struct item {
         char *name;
         /* What a topic says itself; of a broker: its own, and what holds for all of them. */
         struct znode_config own, all;
-        bool wants_all; /* and it has not been read yet */
-        int tries;
+        int32_t min_isr; /* the default for a topic; 0: unknown */
 };
 
 struct describe {
-        struct loop_task task;
         struct server *s;
         const struct describe_configs_request *req;
         struct arena *a;
-        struct describe_configs_response res;
-        struct item *items;
-        size_t n_items, open; /* open: not done, and one for ourselves while beginning */
-        void (*fn)(const struct describe_configs_response *res, void *userdata);
-        void *userdata;
+        struct broker_dynamic dynamic;
+        struct settings_view defaults;
+        /* All settings of a topic that overrides none, by its default min.insync.replicas. */
+        struct describe_configs_response_result plain[3];
 };
-
-static void close_one(struct describe *d)
-{
-        if (--d->open > 0)
-                return;
-        d->fn(&d->res, d->userdata);
-        for (size_t i = 0; i < d->n_items; i++) {
-                znode_config_done(&d->items[i].own);
-                znode_config_done(&d->items[i].all);
-        }
-        free(d->items);
-        free(d);
-}
 
 static struct wire_str keep(struct item *it, const char *s)
 {
@@ -65,7 +48,6 @@ static void item_fail(struct item *it, int16_t code, const char *sentence)
         it->out->error_code = code;
         it->out->error_message = keep(it, sentence);
         it->out->configs.n = 0;
-        close_one(it->d);
 }
 
 /* --- filling in --- */
@@ -134,23 +116,20 @@ static void add_layer(struct item *it, enum settings_scope scope, const struct z
         layers[(*n)++] = (struct layer){name, value, source};
 }
 
-/* A topic is described by its first partition. */
 static const char *default_text(struct item *it, const struct setting *s)
 {
-        struct metadata_leader first;
         char text[12];
 
-        if (strcmp(s->name, "min.insync.replicas") != 0 || it->in->resource_type != CONFIG_SCOPE_TOPIC ||
-            !metadata_cache_leader(it->d->s->metadata, it->in->resource_name, 0, &first))
+        if (it->min_isr == 0 || strcmp(s->name, "min.insync.replicas") != 0)
                 return s->default_text;
-        (void)snprintf(text, sizeof(text), "%d", replication_min_isr(REPLICATION_UNSET, first.n_replicas));
+        (void)snprintf(text, sizeof(text), "%d", it->min_isr);
         return keep(it, text).data;
 }
 
 static void add_static_layers(struct item *it, const struct setting *s, struct layer *layers, size_t *n)
 {
         const char *name = settings_name(SETTINGS_BROKER, s);
-        const char *kept = remembered_value(it->d->s->config, &it->d->s->remembered, name);
+        const char *kept = remembered_value(it->d->s->config, &it->d->defaults.remembered.config, name);
         char text[TEXT_SIZE];
 
         if (kept || settings_default(s, it->d->s->config, NULL, text, sizeof(text)) == SOURCE_FILE)
@@ -158,7 +137,8 @@ static void add_static_layers(struct item *it, const struct setting *s, struct l
         layers[(*n)++] = (struct layer){name, default_text(it, s), SOURCE_DEFAULT};
 }
 
-static int describe_topic(struct item *it)
+/* @plain: the result for the same topic without its own settings, or NULL. */
+static int describe_settings(struct item *it, const struct describe_configs_response_result *plain)
 {
         size_t count = settings_count(SETTINGS_TOPIC);
 
@@ -166,12 +146,16 @@ static int describe_topic(struct item *it)
                 return -ENOMEM;
         for (size_t i = 0; i < count; i++) {
                 const struct setting *s = settings_at(SETTINGS_TOPIC, i);
-                const struct broker_dynamic *dynamic = &it->d->s->dynamic;
+                const struct broker_dynamic *dynamic = &it->d->dynamic;
                 struct layer layers[4];
                 size_t n = 0;
 
                 if (!is_asked_for(it, s->name))
                         continue;
+                if (plain && !znode_config_get(&it->own, s->name)) {
+                        it->out->configs.items[it->out->configs.n++] = plain->configs.items[i];
+                        continue;
+                }
                 add_layer(it, SETTINGS_TOPIC, &it->own, s->name, SOURCE_TOPIC, layers, &n);
                 if (dynamic->sources[i] && dynamic->sources[i] != SOURCE_FILE)
                         layers[n++] = (struct layer){s->broker_key, dynamic->values[i],
@@ -179,6 +163,28 @@ static int describe_topic(struct item *it)
                 add_static_layers(it, s, layers, &n);
                 put(it, s->name, (int8_t)s->type, false, NULL, layers, n);
         }
+        return 0;
+}
+
+/* Most settings are the same for all topics, so they are worked out once per request. A topic's default
+ * minimum is that of its first partition. */
+static int describe_topic(struct item *it)
+{
+        struct describe_configs_response_result *plain;
+        struct metadata_leader first;
+
+        if (metadata_cache_leader(it->d->s->metadata, it->in->resource_name, 0, &first))
+                it->min_isr = replication_min_isr(REPLICATION_UNSET, first.n_replicas);
+        if (it->in->configuration_keys.n > 0)
+                return describe_settings(it, NULL);
+        assert(it->min_isr < (int32_t)ARRAY_SIZE(it->d->plain));
+        plain = &it->d->plain[it->min_isr];
+        if (!plain->configs.items &&
+            describe_settings(&(struct item){it->d, it->in, plain, .min_isr = it->min_isr}, NULL) < 0)
+                return -ENOMEM;
+        if (it->own.n > 0)
+                return describe_settings(it, plain);
+        it->out->configs = plain->configs;
         return 0;
 }
 
@@ -255,7 +261,7 @@ static int describe_broker(struct item *it)
                     settings_find(SETTINGS_BROKER, rows[i].key) || is_described_as_ignored(it, rows[i].key))
                         continue;
                 (void)config_row_text(&rows[i], it->d->s->config, text, sizeof(text));
-                kept = remembered_value(it->d->s->config, &it->d->s->remembered, rows[i].key);
+                kept = remembered_value(it->d->s->config, &it->d->defaults.remembered.config, rows[i].key);
                 if (kept || !rows[i].default_text || strcmp(rows[i].default_text, text) != 0)
                         layers[n++] = (struct layer){rows[i].key, kept ?: text, SOURCE_FILE};
                 if (rows[i].default_text)
@@ -267,58 +273,30 @@ static int describe_broker(struct item *it)
 
 /* --- reading --- */
 
-static int read_next(struct item *it);
-
-static void item_read(struct item *it)
+static int read_settings(const struct mirror_core *c, const struct mirror_node *folder, const char *name,
+                         struct znode_config *ret)
 {
-        int r = it->in->resource_type == CONFIG_SCOPE_TOPIC ? describe_topic(it) : describe_broker(it);
+        const struct mirror_node *n = mirror_core_find(c, folder, name);
 
-        if (r < 0)
-                item_fail(it, KAFKA_UNKNOWN_SERVER_ERROR, "out of memory");
-        else
-                close_one(it->d);
+        if (!n || n->value.r < 0)
+                return n && n->value.r != -ENOENT ? n->value.r : 0;
+        return n->value.has_data ? znode_config_decode(n->value.data, n->value.len, ret) : 0;
 }
 
-static void on_read(const struct zk_result *res, void *userdata)
+static int read_item(struct item *it)
 {
-        struct item *it = userdata;
-        struct znode_config *to = it->wants_all ? &it->all : &it->own;
-        int r = res->r == -ENOENT ? 0 : res->r;
-
-        if ((r == -ECONNRESET || r == -ETIMEDOUT) && it->tries++ == 0 && read_next(it) == 0)
-                return;
-        if (r == 0 && res->r == 0 && res->data)
-                r = znode_config_decode(res->data, res->data_len, to);
-        if (r < 0) {
-                item_fail(it, KAFKA_UNKNOWN_SERVER_ERROR,
-                          r == -EBADMSG ? "its configuration in ZooKeeper is malformed"
-                                        : "its configuration could not be read from ZooKeeper");
-                return;
-        }
-        if (!it->wants_all) {
-                item_read(it);
-                return;
-        }
-        it->wants_all = false;
-        if (it->name[0] == '\0')
-                item_read(it);
-        else if (read_next(it) < 0)
-                item_fail(it, KAFKA_UNKNOWN_SERVER_ERROR, "out of memory");
-}
-
-static int read_next(struct item *it)
-{
-        char path[ZNODE_PATH_SIZE];
+        const struct mirror_core *c = mirror_lock(it->d->s->mirror);
+        int r;
 
         if (it->in->resource_type == CONFIG_SCOPE_TOPIC)
-                znode_path_topic_config(it->name, path);
+                r = read_settings(c, c->settings, it->name, &it->own);
         else
-                znode_path_broker_config(it->wants_all ? ZNODE_DEFAULT_ENTITY : it->name, path);
-        return it->d->s->zk ? zk_get(it->d->s->zk, it->d->s->control_loop, path, NULL, on_read, it)
-                            : -ECANCELED;
+                r = read_settings(c, c->brokers, ZNODE_DEFAULT_ENTITY, &it->all)
+                            ?: it->name[0] ? read_settings(c, c->brokers, it->name, &it->own)
+                                           : 0;
+        mirror_unlock(it->d->s->mirror);
+        return r;
 }
-
-/* --- beginning --- */
 
 /* A broker knows its own file, not those of others. */
 static int16_t check_resource(struct item *it, char error[TEXT_SIZE])
@@ -340,7 +318,6 @@ static int16_t check_resource(struct item *it, char error[TEXT_SIZE])
                 (void)snprintf(error, TEXT_SIZE, "The topic '%.250s' does not exist.", it->name);
                 return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         case CONFIG_SCOPE_BROKER:
-                it->wants_all = true;
                 if (it->name[0] == '\0' || strcmp(it->name, self) == 0)
                         return KAFKA_NONE;
                 (void)snprintf(error, TEXT_SIZE,
@@ -355,11 +332,12 @@ static int16_t check_resource(struct item *it, char error[TEXT_SIZE])
         }
 }
 
-static void begin_item(struct item *it)
+static void describe_item(struct item *it, int sync_error)
 {
         const struct wire_str name = it->in->resource_name;
         char error[TEXT_SIZE] = "";
         int16_t code;
+        int r;
 
         it->name = arena_strndup(it->d->a, name.data ? name.data : "", (size_t)MAX(name.len, 0));
         *it->out = (struct describe_configs_response_result){.error_message = WIRE_NULL_STR,
@@ -369,52 +347,43 @@ static void begin_item(struct item *it)
                 item_fail(it, KAFKA_UNKNOWN_SERVER_ERROR, "out of memory");
                 return;
         }
-        code = it->d->n_items > MAX_RESOURCES ? KAFKA_INVALID_REQUEST : check_resource(it, error);
-        if (code != KAFKA_NONE)
+        code = it->d->req->resources.n > CONFIG_DESCRIBE_MAX ? KAFKA_INVALID_REQUEST
+                                                             : check_resource(it, error);
+        if (code != KAFKA_NONE) {
                 item_fail(it, code, error[0] ? error : "too many resources in one request: at most 10000");
-        else if (read_next(it) < 0)
+                return;
+        }
+        r = sync_error ?: read_item(it);
+        if (r < 0)
+                item_fail(it, KAFKA_UNKNOWN_SERVER_ERROR,
+                          r == -EBADMSG ? "its configuration in ZooKeeper is malformed"
+                                        : "its configuration could not be read from ZooKeeper");
+        else if ((it->in->resource_type == CONFIG_SCOPE_TOPIC ? describe_topic(it) : describe_broker(it)) < 0)
                 item_fail(it, KAFKA_UNKNOWN_SERVER_ERROR, "out of memory");
 }
 
-static void begin(void *userdata)
+int config_describe(struct server *s, const struct describe_configs_request *req, int sync_error,
+                    struct arena *a, struct describe_configs_response *ret)
 {
-        struct describe *d = userdata;
+        struct describe d = {.s = s, .req = req, .a = a};
+        const int32_t n = MAX(req->resources.n, 0);
+        int r = settings_view_take(mirror_lock(s->mirror), NULL, &d.defaults);
 
-        for (size_t i = 0; i < d->n_items; i++) {
-                d->items[i].d = d;
-                d->items[i].in = &d->req->resources.items[i];
-                d->items[i].out = &d->res.results.items[i];
-                begin_item(&d->items[i]);
-        }
-        close_one(d);
-}
+        mirror_unlock(s->mirror);
+        pthread_mutex_lock(&s->dynamic_lock);
+        d.dynamic = s->dynamic;
+        pthread_mutex_unlock(&s->dynamic_lock);
+        ret->results.items = arena_alloc(a, (size_t)n + 1, sizeof(*ret->results.items));
+        if (!ret->results.items)
+                r = -ENOMEM;
+        for (ret->results.n = 0; r == 0 && ret->results.n < n; ret->results.n++) {
+                struct item it = {&d, &req->resources.items[ret->results.n],
+                                  &ret->results.items[ret->results.n], .name = NULL};
 
-void server_describe_configs(const struct describe_configs_request *req, struct arena *a,
-                             void (*fn)(const struct describe_configs_response *res, void *fn_userdata),
-                             void *fn_userdata, void *userdata)
-{
-        struct describe *d = calloc(1, sizeof(*d));
-        struct server *s = userdata;
-
-        if (d) {
-                d->s = s;
-                d->req = req;
-                d->a = a;
-                d->fn = fn;
-                d->userdata = fn_userdata;
-                d->n_items = (size_t)MAX(req->resources.n, 0);
-                d->open = d->n_items + 1;
-                d->items = calloc(d->n_items + 1, sizeof(*d->items));
-                d->res.results.items = arena_alloc(a, d->n_items + 1, sizeof(*d->res.results.items));
-                d->res.results.n = (int32_t)d->n_items;
+                describe_item(&it, sync_error);
+                znode_config_done(&it.own);
+                znode_config_done(&it.all);
         }
-        if (!d || !d->items || !d->res.results.items) {
-                if (d)
-                        free(d->items);
-                free(d);
-                fn(NULL, fn_userdata);
-                return;
-        }
-        d->task = (struct loop_task){.fn = begin, .userdata = d};
-        loop_post_task(s->control_loop, &d->task);
+        settings_view_done(&d.defaults);
+        return r;
 }

@@ -59,14 +59,6 @@ static int prepare_listener(struct open_listener *o, const struct named_listener
         return n->mechanisms & 1U << SASL_OAUTHBEARER ? validator_new(n->name, s, &o->api.validator, why) : 0;
 }
 
-/* A password alone would protect nothing. */
-static bool closes_znodes(const struct broker_config *c)
-{
-        return broker_config_is_given(c, broker_config_row("zookeeper.set.acl"))
-                       ? c->zookeeper_set_acl
-                       : is_set(c->zookeeper_digest_file);
-}
-
 int listening_prepare(struct listening *l, const struct broker_config *c, struct reason *why)
 {
         l->config = &c->named;
@@ -85,8 +77,9 @@ int listening_prepare(struct listening *l, const struct broker_config *c, struct
                 if (prepare_listener(&l->items[i], n, &cause) < 0)
                         return reason_set(why, "listener %s: %.680s", n->name, cause.text);
         }
-        return prepare_login(c, why) < 0 ? -EINVAL
-                                         : zk_auth_configure(c->zookeeper_digest_file, closes_znodes(c), why);
+        return prepare_login(c, why) < 0
+                       ? -EINVAL
+                       : zk_auth_configure(c->zookeeper_digest_file, c->zookeeper_set_acl, why);
 }
 
 static struct tls_demands demands_on(const struct listening *l, size_t i)

@@ -12,7 +12,7 @@
 #include "server/ask_controller.h"
 #include "base/clock.h"
 #include "base/slog.h"
-#include "server/config_describe.h"
+#include "server/describer.h"
 #include "server/vanished_topics.h"
 #include "server/zk_offsets.h"
 #include "wire/create_topics.h"

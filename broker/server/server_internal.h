@@ -98,6 +98,7 @@ struct server {
         struct backup_updater *backup_updater;
         int64_t checked_session; /* of its latest check */
         struct mirror *mirror;
+        struct describer *describer;
         struct subscription *settings; /* of the topics with a replica here */
         struct replication_settings replication_defaults;
         struct broker_dynamic dynamic;      /* in force */

@@ -12,6 +12,7 @@
 #include "base/replication_core.h"
 #include "base/slog.h"
 #include "log/log_producers.h"
+#include "server/describer.h"
 #include "server/descriptors.h"
 #include "server/dynamic_config.h"
 #include "txn/orphans.h"
@@ -306,6 +307,8 @@ static int start_helpers(struct server *s)
                                                                   s->config->allow_if_no_acl,
                                                                   s->listening.uses_scram},
                                        &s->security);
+        if (r == 0)
+                r = describer_new(s, &s->describer);
         if (r == 0)
                 r = producer_ids_new(s->zk, s->control_loop, s->config->broker_id, &s->producer_ids);
         if (r == 0)

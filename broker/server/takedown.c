@@ -10,6 +10,7 @@
 #include <systemd/sd-daemon.h>
 
 #include "base/slog.h"
+#include "server/describer.h"
 #include "server/remembering.h"
 #include "txn/orphans.h"
 
@@ -119,6 +120,7 @@ static void stop_serving(struct server *s)
         if (s->security)
                 security_store_stop(s->security);
         backup_updater_stop(s->backup_updater, s->deregistered);
+        s->describer = describer_free(s->describer);
         mirror_stop(s->mirror);
         s->link = controller_link_free(s->link);
         s->admin_link = controller_link_free(s->admin_link);

@@ -239,8 +239,10 @@ class ZooKeeperAcls(ClusterCase):
         add_user = ("users", "set", "bob", "--password-file", digest, "--zookeeper", connect)
         self.assertRegex(self.cluster.client(*add_user).stderr, "ACL.*STEPDOWN_ZOOKEEPER_DIGEST_FILE")
         login = os.environ | {"STEPDOWN_ZOOKEEPER_DIGEST_FILE": str(digest)}
-        self.assertNotIn("can replace", self.cluster.client(*add_user, env=login, check=True).stderr)
-        self.assertIn("can replace", self.cluster.client(*add_user[:-1], f"{connect}-open", check=True).stderr)
+        self.cluster.client(*add_user, env=login, check=True)
+        unprotected = self.cluster.client(*add_user[:-1], f"{connect}-open", env={"STEPDOWN_ZOOKEEPER_DIGEST_FILE": None})
+        self.assertEqual(unprotected.returncode, 64)
+        self.assertIn("could read and replace the users", unprotected.stderr)
         with socket.socket() as refusing:  # as a host's own server does at a boot
             refusing.bind(("127.0.0.1", 0))
             servers = f"127.0.0.1:{refusing.getsockname()[1]},{connect}"

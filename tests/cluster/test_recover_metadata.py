@@ -152,13 +152,13 @@ class OpenZnodes(LossCase):
         self.await_backups(lambda znodes: rules.keys() <= znodes.keys())
         self.stop_all()
         self.lose_zookeeper()
-        (self.dir / "digest").write_text("kafka:secret\n")
-        with mock.patch.dict(os.environ, STEPDOWN_ZOOKEEPER_DIGEST_FILE=str(self.dir / "digest")):
-            self.assertEqual(self.recover()["notices"], [])
         for path in rules:
             with self.zk() as zk:
                 zk.make(path, b"{}")  # only the other one remains to be created
-            self.assertIn("Any ZooKeeper client can read", str(self.recover()["notices"]), path)
+            r = self.cluster.client("recover-metadata", "--zookeeper", self.cluster.zookeeper, "--execute",
+                                    *map(self.data, (1, 2, 3)), env={"STEPDOWN_ZOOKEEPER_DIGEST_FILE": None})
+            self.assertEqual(r.returncode, 64, path)
+            self.assertIn("any ZooKeeper client could read", r.stderr)
             with self.zk() as zk:
                 zk.delete(path)
 

@@ -67,17 +67,10 @@ static void prepare_topics(const struct api_topic *topics, size_t n, void (*fn)(
         fn(fn_userdata);
 }
 
-static void describe_configs(const struct describe_configs_request *req, struct arena *a,
-                             void (*fn)(const struct describe_configs_response *res, void *fn_userdata),
-                             void *fn_userdata, void *userdata)
+static void describe_configs(struct describe_configs_call *call, void *userdata)
 {
-        struct describe_configs_response res;
-
-        (void)req;
-        (void)a;
         (void)userdata;
-        wire_init(&describe_configs_response_wire, &res);
-        fn(&res, fn_userdata);
+        call->done(&(struct describe_configs_response){0}, call->userdata);
 }
 
 static void ask_controller(int16_t key, int16_t version, const void *body,

@@ -64,7 +64,7 @@ static void read_quota(const char *text)
         struct quota q = {.entity = {{WIRE_NULL_STR, WIRE_NULL_STR}}};
 
         if (quota_decode(&(struct zk_value){.data = text, .len = strlen(text)}, &q) != 0)
-                FUZZ_CHECK(quota_set_add(&set, &q) == 0 &&
+                FUZZ_CHECK(quota_set_put(&set, &q) == 0 &&
                            quota_charge(&set, &usage, &client, INT32_MAX, 1).throttle_ms >= 0);
 }
 

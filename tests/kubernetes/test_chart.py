@@ -140,6 +140,17 @@ class Chart(unittest.TestCase):
             documents = self.render(LIKE_OVERLAYS | values)
             self.assertEqual(find(documents, "PodDisruptionBudget", "stepdown")["spec"]["maxUnavailable"], budget)
 
+    def test_with_an_admin_token_the_gate_and_the_scraper_have_tokens_too(self):
+        token = "a" * 24
+        documents = self.render({"security": {"secretName": "s"}, "evictionGate": {"token": token},
+                                 "monitoring": {"enabled": True}})
+        hooks = next(d for d in documents if d["kind"] == "ValidatingWebhookConfiguration")["webhooks"]
+        self.assertEqual({hook["clientConfig"]["service"]["path"] for hook in hooks}, {f"/v1/evictions/{token}"})
+        self.assertEqual(find(documents, "Secret", "stepdown-gate-token")["data"], {"token": "YWFh" * 8})
+        self.assertIn("STEPDOWN_SIDECAR_GATE_TOKEN_FILE", json.dumps(find(documents, "StatefulSet", "stepdown")))
+        admin, _ = find(documents, "PodMonitor", "stepdown")["spec"]["podMetricsEndpoints"]
+        self.assertEqual(admin["authorization"], {"credentials": {"name": "s", "key": "token"}})
+
     def test_leaving_taints_give_the_right_to_read_pods_and_nodes(self):
         documents = self.render(LIKE_OVERLAYS | {"evictionGate": {"leavingTaints": ["a", "b"]}})
         rules = [rule for d in documents if d["metadata"]["name"] in ("stepdown", "stepdown-racks-default")
@@ -301,6 +312,7 @@ class Chart(unittest.TestCase):
             ({"affinity": {"nodeAfinity": {}}}, "nodeAfinity"),
             ({"zookeeper": {"connect": "a", "priorityClass": "x"}}, "priorityClass"),
             ({"evictionGate": {"secretName": "mine"}}, "set evictionGate.caBundle"),
+            ({"config": {"authorizer.class.name": "AclAuthorizer"}}, "set admin.secretName"),
             ({"monitoring": {"rules": "alerts.yaml"}}, "--set-file"),
         ):
             with self.subTest(values):

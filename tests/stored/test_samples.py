@@ -139,7 +139,8 @@ class Clusters(SampleCase):
             zk.create("/lost")
             report = json.loads(stepdown(self.cluster[1], "recover-metadata", "--zookeeper",
                                          f"{self.cluster.zookeeper}/lost", "--execute", "--json",
-                                         *(b.dir / "data" for b in self.cluster.brokers)))
+                                         *(b.dir / "data" for b in self.cluster.brokers),
+                                         env=os.environ | {"STEPDOWN_ZOOKEEPER_DIGEST_FILE": ""}))
             recovered = {path: json.loads(zk.get(f"/lost{path}") or "null") for path in self.expected["backup"]}
         self.assertEqual(recovered, self.expected["backup"], report)
 

@@ -501,8 +501,10 @@ class Cluster:
 
     def client(self, *args, **kwargs):
         """Run the `stepdown` command line; returns the CompletedProcess."""
+        env = {"STEPDOWN_ZOOKEEPER_DIGEST_FILE": ""}
         if self.has_token():
-            kwargs["env"] = {"STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE": str(self.token_file())} | dict(kwargs.get("env") or os.environ)
+            env["STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE"] = str(self.token_file())
+        kwargs["env"] = {k: v for k, v in (env | dict(kwargs.get("env") or os.environ)).items() if v is not None}
         return subprocess.run(
             [str(self.build / "sidecar" / "cli" / "stepdown"), *map(str, args)],
             stdin=subprocess.DEVNULL,

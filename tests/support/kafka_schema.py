@@ -75,15 +75,24 @@ def decode(field, kind, reader, version):
     return value
 
 
-def call(broker, api, version, body, release="4.4"):
-    """The response without its tagged fields, or "closed". The schemas are those of Kafka @release."""
+def request_frame(api, version, body, release="4.4"):
     request = schema(api + "Request", release)
     flexible = includes(request["flexibleVersions"], version)
     head = k.i16(request["apiKey"]) + k.i16(version) + k.i32(0) + k.string("test") + k.tags(flexible)
+    return k.data(head + encode(request, "request", body, version, flexible))
+
+
+def parse_response(api, version, frame, release="4.4"):
+    flexible = includes(schema(api + "Request", release)["flexibleVersions"], version)
+    reader = k.Reader(frame[4 + (flexible and api != "ApiVersions"):], flexible)
+    return decode(schema(api + "Response", release), "response", reader, version)
+
+
+def call(broker, api, version, body, release="4.4"):
+    """The response without its tagged fields, or "closed". The schemas are those of Kafka @release."""
     with connect(broker, 90) as s:
         try:
-            s.sendall(k.data(head + encode(request, "request", body, version, flexible)))
-            reader = k.Reader(read_frame(s)[4 + (flexible and api != "ApiVersions"):], flexible)
+            s.sendall(request_frame(api, version, body, release))
+            return parse_response(api, version, read_frame(s), release)
         except (EOFError, ConnectionError):
             return "closed"
-    return decode(schema(api + "Response", release), "response", reader, version)

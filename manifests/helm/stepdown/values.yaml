@@ -108,7 +108,7 @@ zookeeper:
   podAnnotations: {}
 
 admin:
-  # A Secret whose key `token` holds the bearer token that drains and other changes through the admin API then need.
+  # A Secret whose key `token` holds the bearer token of the admin API. An authorizer requires it.
   secretName: ""
 
 tls:

@@ -44,6 +44,11 @@ int cluster_open(struct cluster *c, const char *verb, const struct cluster_optio
         return r < 0 ? cluster_fail(c, r) : CLI_OK;
 }
 
+bool cluster_may_open_secrets(void)
+{
+        return !getenv("STEPDOWN_ZOOKEEPER_DIGEST_FILE");
+}
+
 void cluster_close(struct cluster *c)
 {
         c->zk = zk_admin_close(c->zk);
@@ -126,21 +131,22 @@ int cluster_fail(const struct cluster *c, int r)
 
 const struct metadata_response_topic *cluster_topic(const struct metadata_response *m, const char *name)
 {
-        for (int32_t i = 0; i < m->topics.n; i++)
-                if (wire_str_equal(m->topics.items[i].name, name))
-                        return m->topics.items[i].error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION
-                                       ? NULL
-                                       : &m->topics.items[i];
-        return NULL;
+        const struct metadata_response_topic key = {.name = wire_str(name)};
+        const struct metadata_response_topic *t =
+                m->topics.n > 0 ? bsearch(&key, m->topics.items, (size_t)m->topics.n, sizeof(key), by_name)
+                                : NULL;
+
+        return t && t->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION ? t : NULL;
 }
 
 const struct metadata_response_partition *cluster_partition(const struct metadata_response_topic *t,
                                                             int32_t partition)
 {
-        for (int32_t i = 0; i < t->partitions.n; i++)
-                if (t->partitions.items[i].partition_index == partition)
-                        return &t->partitions.items[i];
-        return NULL;
+        const struct metadata_response_partition key = {.partition_index = partition};
+
+        return t->partitions.n > 0 ? bsearch(&key, t->partitions.items, (size_t)t->partitions.n, sizeof(key),
+                                             by_partition)
+                                   : NULL;
 }
 
 bool cluster_is_live(const struct metadata_response *m, int32_t broker)

@@ -70,6 +70,12 @@ struct cluster {
  * stderr. Over Kafka's protocol nothing is asked yet. */
 int cluster_open(struct cluster *c, const char *verb, const struct cluster_options *o) must_check;
 void cluster_close(struct cluster *c);
+/* Whether znodes with users or ACLs would be created open although the operator has not chosen that. An empty
+ * ZooKeeper cannot show whether its brokers have a password. */
+bool cluster_may_open_secrets(void);
+#define CLUSTER_OPEN_SECRETS                                                                                 \
+        "any ZooKeeper client could read and replace the users and ACLs that this creates: set "             \
+        "STEPDOWN_ZOOKEEPER_DIGEST_FILE to the brokers' zookeeper.digest.file, or to \"\" if they have none"
 static inline void cluster_closep(struct cluster *c)
 {
         cluster_close(c);

@@ -13,7 +13,6 @@
 #include "cli/recover/disks.h"
 #include "cli/recover/fence.h"
 #include "cli/recover/states.h"
-#include "zk/zk_auth.h"
 
 #define VERB "recover-metadata"
 
@@ -248,8 +247,7 @@ static int plan_content(struct recovery *r)
                                          .brokers = (const void *)r->disks.brokers.data,
                                          .n_brokers = (int32_t)(r->disks.brokers.len / sizeof(int32_t)),
                                          .replicas = (void *)r->disks.replicas.data,
-                                         .n_replicas = r->disks.replicas.len / sizeof(struct found_replica),
-                                         .protects_znodes = zk_auth_digest()[0] != '\0'};
+                                         .n_replicas = r->disks.replicas.len / sizeof(struct found_replica)};
         const char *path;
         json_t *data;
         int e;
@@ -433,6 +431,8 @@ static int recover(struct recovery *r, const struct options *o)
 
         if (e == 0 && needed)
                 e = make_plan(r);
+        if (e == 0 && needed && o->execute && r->plan.creates_access_rules && cluster_may_open_secrets())
+                return cli_fail(CLI_USAGE, VERB, CLUSTER_OPEN_SECRETS);
         if (e == 0 && needed && o->execute)
                 e = execute(r, has_loss);
         if (e < 0)

@@ -128,7 +128,6 @@ static void do_without_backup(struct planner *p)
 /* The backups do not record the znodes' own ACLs, so only the operator knows whether this opens access. */
 static void note_open_znodes(struct planner *p)
 {
-        bool creates_access_rules = false;
         const char *path;
         json_t *data;
 
@@ -137,12 +136,8 @@ static void note_open_znodes(struct planner *p)
                 bool is_user = strncmp(path, ZNODE_USERS "/", strlen(ZNODE_USERS "/")) == 0;
                 bool is_new = !json_object_get(p->in->present, path);
 
-                creates_access_rules |= is_new && (is_user || backup_kind_of(path) == BACKUP_ACL);
+                p->plan->creates_access_rules |= is_new && (is_user || backup_kind_of(path) == BACKUP_ACL);
         }
-        if (creates_access_rules && !p->in->protects_znodes)
-                notice(p,
-                       "Any ZooKeeper client can read and change the users and ACLs that are created. If the "
-                       "brokers use zookeeper.set.acl, set STEPDOWN_ZOOKEEPER_DIGEST_FILE before --execute.");
 }
 
 /* --- assignments --- */
@@ -456,7 +451,7 @@ int recover_plan_make(const struct recover_input *in, struct recover_plan *ret)
 {
         struct planner p = {.in = in, .plan = ret};
 
-        *ret = (struct recover_plan){json_copy(in->present), json_object(), json_array()};
+        *ret = (struct recover_plan){json_copy(in->present), json_object(), json_array(), false};
         if (!ret->znodes || !ret->deleting || !ret->notices)
                 return -ENOMEM;
         if (in->backup)

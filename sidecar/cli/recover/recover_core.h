@@ -23,14 +23,14 @@ struct recover_input {
         int32_t n_brokers;
         struct found_replica *replicas; /* the plan sorts them */
         size_t n_replicas;
-        bool protects_znodes; /* the command has a ZooKeeper password, and creates znodes with ACLs */
-        json_t *deleting;     /* the source's; may be NULL */
+        json_t *deleting; /* the source's; may be NULL */
 };
 
 struct recover_plan {
-        json_t *znodes;   /* path -> data: those that are present, and those to create */
-        json_t *deleting; /* topic -> "": its deletion is to be requested */
-        json_t *notices;  /* sentences */
+        json_t *znodes;            /* path -> data: those that are present, and those to create */
+        json_t *deleting;          /* topic -> "": its deletion is to be requested */
+        json_t *notices;           /* sentences */
+        bool creates_access_rules; /* users or ACLs */
 };
 
 /* *@ret starts zeroed, and needs recover_plan_done() after a failure too. -ENOMEM. */

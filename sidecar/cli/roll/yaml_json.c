@@ -116,6 +116,26 @@ static json_t *parse_json(const char *text, size_t len)
         return untyped(tree, 0);
 }
 
+/* Loading takes the square of the depth, so that is checked first. Syntax errors are left to the loader. */
+static int check_depth(const void *text, size_t len, struct reason *why)
+{
+        cleanup_with(yaml_parser_delete) yaml_parser_t parser = {0};
+        cleanup_with(yaml_event_delete) yaml_event_t e = {0};
+        int depth = 0;
+
+        if (!yaml_parser_initialize(&parser))
+                return -EINVAL;
+        yaml_parser_set_input_string(&parser, len > 0 ? text : "", len);
+        for (; yaml_parser_parse(&parser, &e) && e.type != YAML_STREAM_END_EVENT; yaml_event_delete(&e)) {
+                depth += e.type == YAML_SEQUENCE_START_EVENT || e.type == YAML_MAPPING_START_EVENT;
+                depth -= e.type == YAML_SEQUENCE_END_EVENT || e.type == YAML_MAPPING_END_EVENT;
+                if (depth > DEPTH_MAX + 1)
+                        return reason_set(why, "line %zu: too deeply nested or too large",
+                                          e.start_mark.line + 1);
+        }
+        return 0;
+}
+
 int yaml_to_json(const void *text, size_t len, json_t **ret, struct reason *why)
 {
         struct conversion c = {.why = why};
@@ -123,7 +143,7 @@ int yaml_to_json(const void *text, size_t len, json_t **ret, struct reason *why)
         yaml_parser_t parser;
 
         reason_format(why, "out of memory");
-        if (!yaml_parser_initialize(&parser))
+        if (check_depth(text, len, why) < 0 || !yaml_parser_initialize(&parser))
                 return -EINVAL;
         yaml_parser_set_input_string(&parser, len > 0 ? text : "", len);
         if (yaml_parser_load(&parser, &c.document)) {

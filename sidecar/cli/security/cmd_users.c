@@ -46,7 +46,9 @@ static int describe(struct cluster *c, const char *user, struct describe_user_sc
 {
         struct describe_user_scram_credentials_request_user one = {wire_str(user)};
         const struct describe_user_scram_credentials_request req = {{&one, user ? 1 : -1}};
-        int r = c->zk ? users_describe(c->zk, &req, &c->arena, res)
+        json_auto_t *users = NULL;
+        const int error = c->zk ? users_load((struct records_source){.z = c->zk}, &users) : 0;
+        int r = c->zk ? users_describe(users, error, &req, &c->arena, res)
                       : security_ask(c, KEY_DESCRIBE_USER_SCRAM_CREDENTIALS, &req, res);
 
         if (r == 0)
@@ -155,11 +157,6 @@ static int set_user(struct cluster *c, const char *user, int only, struct passwo
         for (int m = SASL_SCRAM_SHA_256; r == 0 && m <= SASL_SCRAM_SHA_512; m++)
                 if (only < 0 || only == m)
                         r = set(c, user, (enum sasl_mechanism)m, password);
-        if (r == 0 && c->zk && !*zk_auth_digest())
-                (void)fputs("stepdown users: warning: any client that may connect to ZooKeeper as this "
-                            "command did can replace these credentials. To protect a new user, set "
-                            "STEPDOWN_ZOOKEEPER_DIGEST_FILE to the brokers' zookeeper.digest.file.\n",
-                            stderr);
         return r;
 }
 
@@ -237,6 +234,8 @@ static int run(const struct cli_verb *verb, int argc, char **argv)
         if (o.protect_znodes && !(password && c.zk && *zk_auth_digest()))
                 return cli_usage(
                         verb, "--protect-znodes needs set, --zookeeper and $STEPDOWN_ZOOKEEPER_DIGEST_FILE");
+        if (password && c.zk && cluster_may_open_secrets())
+                return cli_usage(verb, CLUSTER_OPEN_SECRETS);
         if (o.protect_znodes && (r = create_chroot(&c) ?: zk_protect_all(c.zk)) < 0)
                 return cluster_fail(&c, r);
         if (strcmp(argv[1], "list") == 0)

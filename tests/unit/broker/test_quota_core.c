@@ -25,7 +25,7 @@ static void limit(struct rig *g, const char *user, const char *id, double rate)
         struct quota *q = arena_alloc(&g->set.arena, 1, sizeof(*q));
 
         *q = (struct quota){.entity = {{wire_str(user), wire_str(id)}}, .values = {rate, -1}};
-        assert_int_equal(quota_set_add(&g->set, q), 0);
+        assert_int_equal(quota_set_put(&g->set, q), 0);
 }
 
 static int32_t produce(struct rig *g, const char *user, const char *id, size_t bytes)

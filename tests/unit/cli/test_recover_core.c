@@ -34,8 +34,8 @@ static json_t *with_topic(const char *assignment)
 /* The directories of brokers 1 to 3 are given. */
 static void make(json_t *backup, json_t *present)
 {
-        const struct recover_input in = {backup,     present, false,   (int32_t[]){1, 2, 3}, 3, replicas,
-                                         n_replicas, true,    deleting};
+        const struct recover_input in = {backup, present,  false,      (int32_t[]){1, 2, 3},
+                                         3,      replicas, n_replicas, deleting};
 
         recover_plan_done(&plan);
         assert_int_equal(recover_plan_make(&in, &plan), 0);

@@ -1,0 +1,85 @@
+"""Describe requests come from the broker's own copy, and still show every acknowledged change."""
+
+import contextlib
+import itertools
+import unittest
+
+import admin_requests as a
+import cluster as c
+from harness import PATIENT, ClusterCase
+
+TOPICS = [f"events.{i}" for i in range(400)]
+
+
+class Describing(ClusterCase):
+    sidecars, config = False, PATIENT
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        with contextlib.closing(a.Connection(cls.cluster[1])) as admin:
+            admin.must("CreateTopics", **a.new_topics(TOPICS))
+            admin.must("AlterUserScramCredentials", Upsertions=[a.credential(name) for name in TOPICS])
+            admin.must("AlterClientQuotas", Entries=[a.quota(name, 1000) for name in TOPICS])
+
+    def setUp(self):
+        self.writer, self.reader = (self.enterContext(contextlib.closing(a.Connection(self.cluster[i]))) for i in (1, 2))
+
+    def retention(self, topics):
+        results = self.reader.must("DescribeConfigs", **a.topic_settings(topics))["Results"]
+        return [next(s["Value"] for s in result["Configs"] if s["Name"] == "retention.ms") for result in results]
+
+    def test_they_do_not_read_zookeeper_per_entry(self):
+        def describe():
+            self.retention(TOPICS)
+            self.assertGreaterEqual(len(self.reader.must("DescribeClientQuotas")["Entries"]), len(TOPICS))
+            self.assertGreaterEqual(len(self.reader.must("DescribeUserScramCredentials", Users=None)["Results"]), len(TOPICS))
+            return self.cluster[2].metric("stepdown_zk_request_seconds_count")
+
+        counts = [describe() for _ in range(6)]
+        self.assertLess(min(after - before for before, after in itertools.pairwise(counts)), len(TOPICS) / 4)
+
+    def test_another_broker_shows_each_change_at_once(self):
+        own = {"Components": [{"EntityType": "user", "Match": "alice"}]}
+        for value in range(10**9, 10**9 + 10):
+            self.writer.must("IncrementalAlterConfigs", **a.new_setting(TOPICS[1:2], "retention.ms", value))
+            self.assertEqual(self.retention(TOPICS[:3]), ["604800000", str(value), "604800000"])
+            self.writer.must("AlterClientQuotas", Entries=[a.quota("alice", value)])
+            self.assertEqual(self.reader.must("DescribeClientQuotas", **own)["Entries"][0]["Values"][0]["Value"], value)
+        self.writer.must("AlterClientQuotas", Entries=[a.quota("alice", None)])
+        self.assertEqual(self.reader.must("DescribeClientQuotas", **own)["Entries"], [])
+
+    def test_a_topic_that_is_created_again_has_its_new_settings(self):
+        for value in range(10**9, 10**9 + 5):
+            c.wait_for("it can be created", lambda v=value: not a.error_codes(
+                self.writer.ask("CreateTopics", **a.new_topics(["again"], retention_ms=v))))
+            self.assertEqual(self.retention(["again"]), [str(value)])
+            self.writer.must("DeleteTopics", TopicNames=["again"], TimeoutMs=60000)
+
+    def test_a_drains_text_cannot_forge_output(self):
+        text = "a\nsafe to stop\x1b[2J\x9b"
+        self.addCleanup(self.cluster[1].request, "DELETE", "/v1/brokers/3/drain")
+        self.cluster[1].request("PUT", "/v1/brokers/3/drain", {"drain_id": text, "reason": text})
+        drain = c.wait_for("it is recorded", lambda: self.cluster.get("/v1/drains")["drains"])[0]
+        self.assertEqual({drain["drain_id"].strip(), drain["reason"].strip()}, {"a safe to stop [2J"})
+
+
+class Crowd(ClusterCase):
+    brokers, sidecars, config = 1, False, PATIENT | {"memory.limit.bytes": 64 << 20}
+
+    def test_responses_that_no_client_reads_stay_within_their_budget_and_small_requests_pass(self):
+        with contextlib.closing(a.Connection(self.cluster[1])) as admin:
+            admin.must("CreateTopics", **a.new_topics(["t"]))
+            large = a.frame("DescribeConfigs", **a.topic_settings(["t"] * 5000))
+            size = len(admin.exchange(large))
+            crowd = [self.enterContext(contextlib.closing(a.Connection(self.cluster[1]))) for _ in range(30)]
+            for client in crowd:
+                client.socket.sendall(large)
+            c.wait_for("responses wait", lambda: self.cluster[1].metric("stepdown_net_unsent_response_bytes") > 0)
+            for _ in range(20):
+                admin.must("DescribeConfigs", **a.topic_settings(["t"]))
+                self.assertLess(self.cluster[1].metric("stepdown_net_unsent_response_bytes"), (8 << 20) + 2 * size)
+
+
+if __name__ == "__main__":
+    unittest.main()
