@@ -12,8 +12,6 @@
 #define REFUSED_PAUSE_MS 1000
 /* Who has not fetched for so long, or has not kept up, is not about to join anything. */
 #define JOIN_WINDOW_MS 1000
-/* A slow follower is at the high watermark when it leaves. The producers need a moment to outrun it. */
-#define SLOW_PAUSE_MS 5000
 /* Bytes per second. With less, the default window takes longer to copy than a stop would wait. */
 #define LEAST_SPEED 650000
 
@@ -425,10 +423,8 @@ static int32_t count_faster(const struct leader *l, const struct leader_replica 
         return n;
 }
 
-bool leader_is_outpaced(const struct leader *l, const struct leader_replica *r)
+static bool is_slower(const struct leader *l, const struct leader_replica *r)
 {
-        if (!r->link || !r->link->is_full)
-                return false;
         /* Without another follower, only its own past can show that it is slow and the producers are not a
          * flood. */
         if (leader_isr_size(l) - r->in_isr == 1)
@@ -436,26 +432,38 @@ bool leader_is_outpaced(const struct leader *l, const struct leader_replica *r)
         return count_faster(l, r) > 0;
 }
 
-/* The write window lets any follower keep pace, by holding the producers to its speed. Failing writes are an
- * outage, and a smaller ISR is not. */
-static void judge_speed(struct leader *l, struct leader_replica *r, const struct leader_fetch *f,
-                        struct leader_effects *ret)
+bool leader_is_outpaced(const struct leader *l, const struct leader_replica *r)
 {
-        /* Once it has left the ISR it holds nobody back, but the operator still needs to know why it left. */
+        return r->link && r->link->is_full && is_slower(l, r);
+}
+
+static void note_speed(const struct leader *l, struct leader_replica *r, const struct leader_fetch *f)
+{
+        /* Once it has left the ISR it holds nobody back, but it would as soon as it returned. */
         bool was_slow = !r->in_isr && r->link && r->link->slow_ms > 0;
         /* Producers that merely wait for their responses may have all the throughput that they want. */
         bool holds_back = r->in_isr && r->leo < l->leo && f->pressure == PRESSURE_QUEUE;
 
-        if (!(holds_back || was_slow) || !leader_is_outpaced(l, r))
-                return;
-        r->link->was_outpaced = true;
+        if ((holds_back || was_slow) && leader_is_outpaced(l, r))
+                r->link->was_outpaced = true;
+}
+
+/* The write window lets any follower keep pace, by holding the producers to its speed. Failing writes are an
+ * outage, and a smaller ISR is not. The verdict covers every partition on the link, because one that stayed
+ * would wait behind the backlog of the others, and its producers with it. */
+static bool is_too_slow(const struct leader *l, const struct leader_replica *r)
+{
         /* Below the minimum every write would fail, and with another slow follower none would gain. */
-        if (!r->in_isr || r->link->slow_ms < l->lag_max_ms || l->isr_state != ISR_STEADY ||
-            1 + count_faster(l, r) < leader_effective_min_isr(l))
+        return r->link && r->link->is_condemned && is_slower(l, r) &&
+               1 + count_faster(l, r) >= leader_effective_min_isr(l);
+}
+
+static void remove_slow(struct leader *l, const struct leader_replica *r, struct leader_effects *ret)
+{
+        if (!r->in_isr || r->leo >= l->leo || l->isr_state != ISR_STEADY)
                 return;
         for (int32_t i = 0; i < l->n_replicas; i++)
                 l->replicas[i].in_proposal = l->replicas[i].in_isr && &l->replicas[i] != r;
-        r->propose_at_ms = f->now_ms + SLOW_PAUSE_MS;
         propose(l, ret);
 }
 
@@ -480,9 +488,10 @@ int leader_on_fetch(struct leader *l, const struct leader_fetch *f, struct leade
         /* A backlog of several fetches is no reason to leave the ISR, as long as it does not grow. */
         if (r->in_isr && lap_kept_pace(&ret->lap))
                 r->last_caught_up_ms = MAX(r->last_caught_up_ms, ret->lap.began_ms);
-        judge_speed(l, r, f, ret);
-        /* A member can be elected, so it must have stored the deletions that it has missed. */
-        if (f->log_start < 0 || f->log_start >= f->leader_start)
+        note_speed(l, r, f);
+        if (is_too_slow(l, r))
+                remove_slow(l, r, ret);
+        else if (f->log_start < 0 || f->log_start >= f->leader_start) /* or a deletion could be undone */
                 maybe_expand(l, r, f->now_ms, ret);
         maybe_advance_hw(l, f->now_ms, ret);
         return 0;

@@ -36,7 +36,7 @@ struct leader_replica { /* the leader itself has one, too */
         int64_t sent_from;      /* offset of the latest records that it was sent */
         int64_t broker_epoch;   /* from its latest fetch, -1 unknown (KIP-903) */
         int64_t proposed_epoch; /* what that was when the proposal in flight was made */
-        int64_t propose_at_ms;  /* refused by the controller, or too slow: not proposed again before */
+        int64_t propose_at_ms;  /* refused by the controller: not proposed again before */
         struct sighting sighting;
         struct lap lap;
         struct link *link; /* NULL: it is not measured */

@@ -26,6 +26,7 @@ struct link {
         _Atomic int64_t demand;  /* the most bytes per second that it has lately copied with time to spare */
         _Atomic bool is_full;    /* it was busy nearly all the time */
         _Atomic int64_t slow_ms; /* rises while it is full and outpaced, and falls twice as fast otherwise */
+        _Atomic bool is_condemned;  /* slow_ms has reached its limit, and has not been 0 since */
         _Atomic int32_t turn_bytes; /* what a response must carry to make up for the distance */
 
         struct {

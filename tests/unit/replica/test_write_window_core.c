@@ -246,6 +246,36 @@ static void a_follower_that_has_left_as_slow_neither_rejoins_nor_holds_the_produ
         assert_true(l.leo - from >= (LAG_MAX_MS - 1000) / FETCH_MS * 10);
 }
 
+static void the_verdict_on_a_link_covers_a_partition_without_a_queue(void **state)
+{
+        static const int32_t isr[] = {1, 2};
+        struct link *slow;
+        struct leader_fetch f = {.follower_id = 3, .now_ms = 1};
+        struct leader_effects e;
+
+        (void)state;
+        assert_int_equal(lead(3, 0), 0);
+        slow = links_get(&links, 3);
+        links_get(&links, 2)->speed = 1000;
+        slow->speed = 100;
+        slow->is_condemned = true;
+        append(10, BATCH);
+        assert_int_equal(leader_on_fetch(&l, &(struct leader_fetch){.follower_id = 2, .offset = l.leo}, &e),
+                         0);
+        assert_int_equal(leader_on_fetch(&l, &f, &e), 0);
+        assert_true(e.propose && !leader_find_replica(&l, 3)->in_proposal);
+        leader_on_isr_result(&l, &(struct leader_isr_result){.proposal = l.proposal, .isr = isr, .n_isr = 2},
+                             &e);
+
+        f.offset = l.leo;
+        f.now_ms += LAG_MAX_MS;
+        assert_int_equal(leader_on_fetch(&l, &f, &e), 0);
+        assert_false(e.propose);
+        slow->speed = 1000; /* repaired */
+        assert_int_equal(leader_on_fetch(&l, &f, &e), 0);
+        assert_true(e.propose);
+}
+
 static void followers_stay_if_they_are_similarly_slow_or_needed(void **state)
 {
         (void)state;
@@ -508,6 +538,7 @@ int main(void)
                 cmocka_unit_test(a_follower_that_has_stopped_outpaces_no_other),
                 cmocka_unit_test(producers_make_no_way_for_a_replica_that_is_being_added_or_was_just_slow),
                 cmocka_unit_test(a_follower_that_has_resumed_its_session_is_not_absent),
+                cmocka_unit_test(the_verdict_on_a_link_covers_a_partition_without_a_queue),
                 cmocka_unit_test(followers_stay_if_they_are_similarly_slow_or_needed),
                 cmocka_unit_test(a_distant_follower_is_not_slow_and_gets_a_larger_window),
                 cmocka_unit_test(a_follower_that_has_stopped_leaves_the_isr),
