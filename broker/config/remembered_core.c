@@ -7,12 +7,14 @@
 #include <string.h>
 
 #include "base/properties.h"
+#include "wire/str_copy.h"
 
 #define TEXT_SIZE  256
 #define AUTHORIZER "authorizer.class.name"
 #define RETENTION  "log.retention.ms"
+#define POLICY     "log.cleanup.policy"
+#define ENTRY_SIZE 96
 
-/* Of a retention or a number of copies, a higher value keeps more, and a negative one keeps all. */
 static const char *const keys[] = {
         AUTHORIZER,
         "default.replication.factor",
@@ -20,7 +22,7 @@ static const char *const keys[] = {
         "log.cleaner.delete.retention.ms",
         "log.cleaner.max.compaction.lag.ms",
         "log.cleaner.min.compaction.lag.ms",
-        "log.cleanup.policy",
+        POLICY,
         "log.flush.interval.messages",
         "log.flush.interval.ms",
         "log.retention.bytes",
@@ -51,14 +53,24 @@ static const char *find_key(struct wire_str name)
         return NULL;
 }
 
-static bool keeps_more(const char *value, const char *other)
+/* A higher result keeps more records, or more copies of them. */
+static int64_t safety_of(const char *key, const char *value)
 {
-        int64_t a, b;
+        int64_t number;
+        bool flag;
 
-        if (properties_int64(value, INT64_MIN, INT64_MAX, &a) < 0 ||
-            properties_int64(other, INT64_MIN, INT64_MAX, &b) < 0)
-                return false;
-        return b >= 0 && (a < 0 || a > b);
+        if (strcmp(key, POLICY) == 0)
+                return !strstr(value, "compact") + 2 * !strstr(value, "delete");
+        if (properties_int64(value, INT64_MIN, INT64_MAX, &number) < 0)
+                return properties_bool(value, &flag) == 0 && !flag;
+        if (strstr(key, ".flush."))
+                return -MAX(number, INT64_C(0));
+        return number < 0 ? INT64_MAX : number;
+}
+
+static bool keeps_more(const char *key, const char *value, const char *other)
+{
+        return safety_of(key, value) > safety_of(key, other);
 }
 
 /* A file with two keys for the retention has lost the one that counted. The other is no new decision. */
@@ -73,7 +85,7 @@ static bool has_uncovered_synonym(const struct broker_config *file, const struct
                 return false;
         (void)config_row_text(broker_config_row(file->retention_synonym), file, synonym, sizeof(synonym));
         (void)config_row_text(broker_config_row(RETENTION), file, own, sizeof(own));
-        return strcmp(before, synonym) == 0 && keeps_more(kept, own);
+        return strcmp(before, synonym) == 0 && keeps_more(RETENTION, kept, own);
 }
 
 static bool is_explicit(const struct broker_config *file, const struct znode_config *stored, const char *key)
@@ -130,33 +142,108 @@ static int put(struct znode_config *z, const char *key, const char *value)
         return 0;
 }
 
-/* One broker that allows everything says nothing about the others, which may still enforce ACLs. */
-static bool waives_authorizer(const char *key, const char *value)
+static void drop(struct znode_config *z, const char *key)
 {
-        return strcmp(key, AUTHORIZER) == 0 && value[0] == '\0';
+        for (struct znode_config_entry *e = z->entries; e < z->entries + z->n; e++)
+                if (strcmp(e->key, key) == 0) {
+                        free(e->key);
+                        free(e->value);
+                        *e = z->entries[--z->n];
+                        return;
+                }
+}
+
+/* Returns whether that has changed @z, or -ENOMEM. */
+static int update(struct znode_config *z, const char *key, const char *value)
+{
+        const char *old = znode_config_get(z, key);
+
+        if (value ? old && strcmp(old, value) == 0 : !old)
+                return 0;
+        if (!value)
+                drop(z, key);
+        return value && put(z, key, value) < 0 ? -ENOMEM : 1;
+}
+
+static const char *entry_of(const char *broker, const char *key, char out[ENTRY_SIZE])
+{
+        (void)snprintf(out, ENTRY_SIZE, "%.11s/%s", broker, key);
+        return out;
+}
+
+static bool names_broker(const struct znode_config_entry *e)
+{
+        return e->key[strspn(e->key, "0123456789")] == '\0';
+}
+
+/* One broker's file must not take anything from the brokers that lack the key. NULL: the default applies. */
+static const char *choose_value(const struct znode_config *stored, const char *key)
+{
+        const char *best = NULL;
+        bool some_use_default = false;
+        char entry[ENTRY_SIZE];
+
+        for (const struct znode_config_entry *e = stored->entries; e < stored->entries + stored->n; e++) {
+                const char *value =
+                        names_broker(e) ? znode_config_get(stored, entry_of(e->key, key, entry)) : NULL;
+
+                some_use_default |= names_broker(e) && !value;
+                if (value && (!best || keeps_more(key, value, best)))
+                        best = value;
+        }
+        if (!best || !some_use_default)
+                return best;
+        /* Compaction deletes records too, which a broker with the default policy has promised to keep. */
+        return strcmp(key, POLICY) != 0 && keeps_more(key, best, broker_config_row(key)->default_text) ? best
+                                                                                                       : NULL;
+}
+
+/* @given: the file's value of each key, or NULL. Returns whether @stored has changed, or -ENOMEM. */
+static int take_broker(struct znode_config *stored, const char *broker,
+                       const char *const given[ARRAY_SIZE(keys)], bool is_newcomer)
+{
+        int changed = update(stored, broker, "");
+
+        for (size_t i = 0; changed >= 0 && i < ARRAY_SIZE(keys); i++) {
+                /* A new broker without the key has been running with the cluster's value. */
+                const char *value = given[i] ?: is_newcomer ? znode_config_get(stored, keys[i]) : NULL;
+                char entry[ENTRY_SIZE];
+
+                if (strcmp(keys[i], AUTHORIZER) == 0) {
+                        /* One broker that allows everything says nothing about the others. */
+                        if (value && value[0] && !znode_config_get(stored, AUTHORIZER))
+                                changed |= update(stored, AUTHORIZER, value);
+                        continue;
+                }
+                if (value)
+                        changed |= update(stored, entry_of(broker, keys[i], entry), value);
+                if (changed >= 0)
+                        changed |= update(stored, keys[i], choose_value(stored, keys[i]));
+        }
+        return changed < 0 ? -ENOMEM : changed;
 }
 
 int remembered_take_file(struct znode_config *stored, const struct broker_config *file, bool replaces)
 {
-        int n_changed = 0;
+        char broker[12], texts[ARRAY_SIZE(keys)][TEXT_SIZE];
+        const char *given[ARRAY_SIZE(keys)];
+        int changed;
 
-        /* The synonyms come last, because their old values tell whether the retention is explicit. */
-        for (size_t i = 0; i < ARRAY_SIZE(keys) + ARRAY_SIZE(synonyms); i++) {
-                const char *key = i < ARRAY_SIZE(keys) ? keys[i] : synonyms[i - ARRAY_SIZE(keys)].name;
-                const struct config_row *row = broker_config_row(key);
-                const char *old = znode_config_get(stored, key);
-                char text[TEXT_SIZE];
-
-                assert(row);
-                (void)config_row_text(row, file, text, sizeof(text));
-                if (!is_explicit(file, stored, key) || waives_authorizer(key, text) ||
-                    (old && (!replaces || strcmp(old, text) == 0)))
-                        continue;
-                if (put(stored, key, text) < 0)
-                        return -ENOMEM;
-                n_changed++;
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+                (void)config_row_text(broker_config_row(keys[i]), file, texts[i], TEXT_SIZE);
+                given[i] = is_explicit(file, stored, keys[i]) ? texts[i] : NULL;
         }
-        return n_changed;
+        (void)snprintf(broker, sizeof(broker), "%d", file->broker_id);
+        changed = take_broker(stored, broker, given, !znode_config_get(stored, broker));
+        /* The synonyms come last, because their old values tell whether the retention is explicit. */
+        for (size_t i = 0; changed >= 0 && i < ARRAY_SIZE(synonyms); i++) {
+                const struct config_row *row = broker_config_row(synonyms[i].name);
+
+                (void)config_row_text(row, file, texts[0], TEXT_SIZE);
+                if (broker_config_is_given(file, row) && (replaces || !znode_config_get(stored, row->key)))
+                        changed |= update(stored, row->key, texts[0]);
+        }
+        return changed < 0 ? -ENOMEM : changed;
 }
 
 /* The synonyms come in the order of their precedence. False: the broker's file lacks the key. */
@@ -182,14 +269,14 @@ static bool read_file_value(const struct describe_configs_response_config *c, ch
 
 int remembered_take_peer(struct znode_config *stored, const struct describe_configs_response_result *peer)
 {
-        for (int32_t i = 0; i < peer->configs.n; i++) {
-                const char *key = find_key(peer->configs.items[i].name);
-                const char *old = key ? znode_config_get(stored, key) : NULL;
-                char text[TEXT_SIZE];
+        char broker[12], texts[ARRAY_SIZE(keys)][TEXT_SIZE];
+        const char *given[ARRAY_SIZE(keys)] = {0};
 
-                if (key && read_file_value(&peer->configs.items[i], text) && !waives_authorizer(key, text) &&
-                    (!old || keeps_more(text, old)) && put(stored, key, text) < 0)
-                        return -ENOMEM;
-        }
-        return 0;
+        for (int32_t i = 0; i < peer->configs.n; i++)
+                for (size_t k = 0; k < ARRAY_SIZE(keys); k++)
+                        if (wire_str_equal(peer->configs.items[i].name, keys[k]) &&
+                            read_file_value(&peer->configs.items[i], texts[k]))
+                                given[k] = texts[k];
+        wire_str_copy(broker, sizeof(broker), peer->resource_name);
+        return MIN(take_broker(stored, broker, given, false), 0);
 }

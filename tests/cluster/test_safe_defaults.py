@@ -201,14 +201,17 @@ class Omissions(DefaultsCase):
         self.cluster[2].kill(missed=True)
         c.wait_for("one copy is rejected", lambda: self.write(one, "pair") == NOT_ENOUGH_REPLICAS)
 
-    def test_only_an_explicit_value_shortens_the_retention(self):
+    def test_only_its_own_explicit_value_shortens_a_brokers_retention(self):
         one, two = self.cluster.brokers
         self.restart(one, {"log.retention.hours": None})
         self.create("old", "--replica-assignment-list", "1")
         self.assertEqual(self.write(one, "old", MONTH_MS), 0)
         self.assertEqual(self.described("retention.ms", "--topic", "old"), "-1")
         self.restart(two, {"log.retention.ms": 1})
-        c.wait_for("the other broker follows", lambda: self.count_records("old") == 0)
+        c.wait_for("the other broker's value is stored", lambda: self.remembered().get("2/log.retention.ms") == "1")
+        self.assertEqual(self.remembered()["log.retention.ms"], "-1")
+        self.restart(one, {"log.retention.ms": 1})
+        c.wait_for("its own value counts", lambda: self.count_records("old") == 0)
 
     def test_a_synonym_that_a_lost_key_uncovers_is_no_new_value(self):
         one = self.cluster[1]

@@ -8,6 +8,7 @@ foreach name : [
     'isolation_core',
     'quota_core',
     'recent_core',
+    'remembered_core',
     'reserve_core',
     'security',
     'session_core',
