@@ -1,5 +1,6 @@
 #include "backup/backup_core.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -7,6 +8,7 @@
 #include "base/json_get.h"
 #include "wire/crc32c.h"
 #include "zk/znode.h"
+#include "zk/znode_json.h"
 
 #define HEADER_BYTES 9
 
@@ -53,16 +55,35 @@ static json_t *owner_to_json(const struct backup_owner *owner)
         return json_pack("{s:i, s:s}", "broker_id", owner->broker_id, "cluster_id", owner->cluster_id);
 }
 
+/* Nearly all of the file, for which json_dumps() needs five times as long. It ends the outer object. */
+static int put_znodes(json_t *znodes, struct buf *out)
+{
+        int r = buf_append_str(out, ",\"znodes\":{");
+        const char *path, *separator = "";
+        json_t *data;
+
+        json_object_foreach(znodes, path, data)
+        {
+                r = r ?: buf_append_str(out, separator) ?: znode_put_string(out, path) ?: buf_append_str(out, ":");
+                if (r == 0)
+                        r = json_is_null(data) ? buf_append_str(out, "null")
+                                               : znode_put_string(out, json_string_value(data));
+                separator = ",";
+        }
+        return r ?: buf_append_str(out, "}}");
+}
+
 int backup_format(const struct backup *b, struct buf *out)
 {
-        json_auto_t *o = json_pack("{s:i, s:I, s:i, s:i, s:i, s:i, s:I, s:I, s:O}", "version", 1, "serial",
+        json_auto_t *o = json_pack("{s:i, s:I, s:i, s:i, s:i, s:i, s:I, s:I}", "version", 1, "serial",
                                    (json_int_t)b->serial, "read_ms", 0, "changed_ms", 0, "controller_epoch",
                                    b->controller_epoch, "leader_epoch", b->leader_epoch, "producer_id",
-                                   (json_int_t)b->producer_id, "recovery_id", (json_int_t)b->recovery_id,
-                                   "znodes", b->znodes);
+                                   (json_int_t)b->producer_id, "recovery_id", (json_int_t)b->recovery_id);
         cleanup_with(freep) char *body = NULL;
-        char header[HEADER_BYTES + 1];
+        char header[HEADER_BYTES + 1] = "";
+        int r;
 
+        assert(out->len == 0 && b->znodes);
         if ((b->lineage.writers && json_object_set_new(o, "lineage", lineage_to_json(&b->lineage)) < 0) ||
             (b->owner.cluster_id[0] && json_object_set_new(o, "owner", owner_to_json(&b->owner)) < 0) ||
             (b->deleting && json_object_set(o, "deleting", b->deleting) < 0) ||
@@ -71,8 +92,12 @@ int backup_format(const struct backup *b, struct buf *out)
         body = json_dumps(o, JSON_COMPACT);
         if (!body)
                 return -ENOMEM;
-        format_header(body, strlen(body), header);
-        return buf_append_str(out, header) ?: buf_append_str(out, body);
+        r = buf_append(out, header, HEADER_BYTES) ?: buf_append(out, body, strlen(body) - 1) ?: put_znodes(b->znodes, out);
+        if (r < 0)
+                return r;
+        format_header((const char *)out->data + HEADER_BYTES, out->len - HEADER_BYTES, header);
+        memcpy(out->data, header, HEADER_BYTES);
+        return 0;
 }
 
 static int64_t get_count(const json_t *o, const char *key, int64_t max, bool *valid)

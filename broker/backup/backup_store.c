@@ -39,8 +39,10 @@ static int note_znode(json_t *znodes, const char *path, const struct zk_value *v
 {
         bool is_text = v->r == 0 && znode_text_valid(v->data, v->len);
 
-        if (v->r == -ENOENT || (v->r == 0 && v->len == 0))
+        if (v->r == -ENOENT || (v->r == 0 && v->len == 0)) {
+                (void)json_object_del(znodes, path); /* it may be absent */
                 return 0;
+        }
         if (v->r < 0 && v->r != -EPERM)
                 return v->r;
         return json_object_set_new(znodes, path, is_text ? json_stringn(v->data, v->len) : json_null()) < 0
@@ -48,12 +50,11 @@ static int note_znode(json_t *znodes, const char *path, const struct zk_value *v
                        : 0;
 }
 
-static int read_tree(struct zk_admin *z, const struct mirror_core *cache, const char *parent, int depth,
-                     json_t *znodes)
+static int read_tree(struct records_source from, const char *parent, int depth, json_t *znodes)
 {
         cleanup_with(arena_donep) struct arena a = {0};
         struct records all;
-        int r = records_read((struct records_source){z, cache, 0}, parent, &a, &all);
+        int r = records_read(from, parent, &a, &all);
 
         if (r < 0 && all.n == 0)
                 return note_znode(znodes, parent, &(struct zk_value){.r = r});
@@ -63,20 +64,61 @@ static int read_tree(struct zk_admin *z, const struct mirror_core *cache, const 
 
                 r = path ? note_znode(znodes, path, &all.values[i]) : -ENOMEM;
                 if (r == 0 && depth > 1 && all.values[i].n_children > 0)
-                        r = read_tree(z, cache, path, depth - 1, znodes);
+                        r = read_tree(from, path, depth - 1, znodes);
         }
         return r;
 }
 
-int backup_read_znodes(struct zk_admin *z, const struct mirror_core *cache, struct backup *b)
+static int read_roots(struct records_source from, json_t *znodes)
 {
-        int r = 0;
+        int r = znodes ? 0 : -ENOMEM;
 
+        for (const struct backup_root *root = backup_roots; r == 0 && root->path; root++)
+                r = read_tree(from, root->path, root->depth, znodes);
+        return r;
+}
+
+int backup_read_znodes(struct zk_admin *z, struct backup *b)
+{
         json_decref(b->znodes);
         b->znodes = json_object();
-        for (const struct backup_root *root = backup_roots; b->znodes && r == 0 && root->path; root++)
-                r = read_tree(z, cache, root->path, root->depth, b->znodes);
-        return b->znodes ? r : -ENOMEM;
+        return read_roots((struct records_source){.z = z}, b->znodes);
+}
+
+static void drop_deleted(const struct mirror_core *cache, json_t *znodes)
+{
+        const char *path;
+        json_t *data;
+        void *next;
+
+        json_object_foreach_safe(znodes, next, path, data)
+        {
+                const struct mirror_node *n = map_get_str(cache->nodes, path);
+
+                if (!n || n->value.r == -ENOENT)
+                        (void)json_object_del(znodes, path);
+        }
+}
+
+int backup_update_copy(const struct mirror_core *cache, struct mirror_copy *copy)
+{
+        uint64_t since = copy->clock;
+        bool has_lost = false;
+        int r;
+
+        /* A denied folder replaces everything below it. */
+        if (since == 0 || cache->denial_changed > since) {
+                json_decref(copy->znodes);
+                copy->znodes = json_object();
+                since = 0;
+        }
+        for (int i = 0; since > 0 && i < MIRROR_N_SCOPES; i++)
+                has_lost |= mirror_core_has_lost(cache, (enum mirror_scope)(1 << i), since);
+        if (has_lost)
+                drop_deleted(cache, copy->znodes);
+        r = read_roots((struct records_source){NULL, cache, since}, copy->znodes);
+        copy->clock = r < 0 ? 0 : cache->clock;
+        return r;
 }
 
 int backup_read_deleting(struct zk_admin *z, struct backup *b)

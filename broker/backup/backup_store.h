@@ -19,8 +19,16 @@ int backup_load(const char *dir, struct backup *ret) must_check;
 /* Renames it to BACKUP_FOREIGN_FILE. The errors are those of the disk. */
 int backup_set_aside(const char *dir) must_check;
 
-/* Replaces `znodes`, also on failure. With a @cache, it does not use @z or block. */
-int backup_read_znodes(struct zk_admin *z, const struct mirror_core *cache, struct backup *b) must_check;
+/* Replaces `znodes`, also on failure. */
+int backup_read_znodes(struct zk_admin *z, struct backup *b) must_check;
+
+struct mirror_copy {
+        json_t *znodes; /* as in struct backup */
+        uint64_t clock; /* of the mirror, when they last equalled it; 0: never */
+};
+/* Applies the changes since then. It does not block. */
+int backup_update_copy(const struct mirror_core *cache, struct mirror_copy *copy) must_check;
+
 /* Replaces `deleting`. Call it last, so that no request applies to a topic that was created again after it.
  */
 int backup_read_deleting(struct zk_admin *z, struct backup *b) must_check;

@@ -1,5 +1,6 @@
 #include "backup/backup_updater.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -36,6 +37,9 @@ struct backup_updater {
         struct mirror_sync sync;     /* the last one */
         uint64_t cached_assignments; /* the version up to which the mirror has forgotten reassigned topics */
         struct backup last;
+        /* The next content is made from the one before the last, because it is compared with the last. */
+        struct mirror_copy spare;
+        uint64_t last_clock;              /* see struct mirror_copy */
         struct backup rival;              /* until the broker has started */
         char writer[LINEAGE_WRITER_SIZE]; /* of this process's steps in the lineage */
         bool has_started;                 /* the broker may remember epochs that a restored ZooKeeper lacks */
@@ -340,8 +344,10 @@ static int copy_mirror(struct backup_updater *k, struct outdated *o, struct back
         if (r < 0)
                 return r;
         k->sync.why[0] = '\0';
-        r = backup_read_znodes(NULL, mirror_lock(k->o.mirror), ret);
+        r = backup_update_copy(mirror_lock(k->o.mirror), &k->spare);
         mirror_unlock(k->o.mirror);
+        json_decref(ret->znodes);
+        ret->znodes = json_incref(k->spare.znodes);
         return r ?: backup_read_deleting(k->admin, ret);
 }
 
@@ -381,13 +387,16 @@ static int record_content(struct backup_updater *k, struct backup_marks *marks, 
 
 static int take_content(struct backup_updater *k, struct backup *read)
 {
+        const struct mirror_copy before = {k->last.znodes, k->last_clock};
         int r = leftover_note_retired(&k->last, k->o.broker_id, read->znodes);
 
         if (r < 0)
                 return r;
-        json_decref(k->last.znodes);
+        assert(read->znodes == k->spare.znodes);
+        k->last.znodes = k->spare.znodes;
+        k->last_clock = k->spare.clock;
+        k->spare = before;
         json_decref(k->last.deleting);
-        k->last.znodes = TAKE_PTR(read->znodes);
         k->last.deleting = TAKE_PTR(read->deleting);
         return 0;
 }
@@ -574,6 +583,7 @@ struct backup_updater *backup_updater_free(struct backup_updater *k)
         for (size_t i = 0; i < k->n_writers; i++)
                 (void)file_writer_free(k->writers[i]);
         free(k->writers);
+        json_decref(k->spare.znodes);
         backup_done(&k->last);
         backup_done(&k->rival);
         free(k);

@@ -56,18 +56,21 @@ struct mirror_node *mirror_core_find(const struct mirror_core *c, const struct m
                                      const char *name)
 {
         char path[ZNODE_PATH_SIZE];
-        int len = snprintf(path, sizeof(path), "%s/%s", parent->path, name);
 
-        return len < (int)sizeof(path) ? map_get_str(c->nodes, path) : NULL;
+        if (strlen(parent->path) + strlen(name) + 2 > sizeof(path))
+                return NULL;
+        stpcpy(stpcpy(stpcpy(path, parent->path), "/"), name);
+        return map_get_str(c->nodes, path);
 }
 
 struct mirror_node *mirror_core_child(struct mirror_core *c, struct mirror_node *parent, const char *name)
 {
-        cleanup_with(freep) char *path = malloc(strlen(parent->path) + strlen(name) + 2);
+        struct mirror_node *known = mirror_core_find(c, parent, name);
+        cleanup_with(freep) char *path = known ? NULL : malloc(strlen(parent->path) + strlen(name) + 2);
 
         assert(parent->depth > 0);
         if (!path)
-                return NULL;
+                return known;
         stpcpy(stpcpy(stpcpy(path, parent->path), "/"), name);
         return map_get_str(c->nodes, path) ?: add_node(c, parent, path, parent->scope, parent->depth - 1);
 }
@@ -228,6 +231,8 @@ int mirror_core_store(struct mirror_core *c, struct mirror_node *n, const struct
                 n->since = c->clock + 1;
                 if (n->value.r == 0 && v->r < 0)
                         note_loss(c, n);
+                if (n->value.r == -EPERM || v->r == -EPERM)
+                        c->denial_changed = n->since;
                 c->changed |= n->scope;
         }
         n->needs_listing |= n->depth > 0 && (is_new || v->cversion != n->value.cversion);
@@ -244,19 +249,18 @@ int mirror_core_store(struct mirror_core *c, struct mirror_node *n, const struct
 
 int mirror_core_store_listing(struct mirror_core *c, struct mirror_node *folder, char *const *names, size_t n)
 {
-        cleanup_with(map_freep) struct map *listed = map_new();
+        const uint64_t listing = ++c->listings;
 
-        if (!listed)
-                return -ENOMEM;
         for (size_t i = 0; i < n; i++) {
                 struct mirror_node *child = mirror_core_child(c, folder, names[i]);
 
-                if (!child || map_put_str(listed, names[i], child) < 0)
+                if (!child)
                         return -ENOMEM;
+                child->listing = listing;
                 child->is_stale |= child->value.r < 0;
         }
         mirror_for_each (child, &folder->children) {
-                if (child->value.r == -ENOENT || map_get_str(listed, mirror_node_name(child)))
+                if (child->value.r == -ENOENT || child->listing == listing)
                         continue;
                 /* A later read may have found it, so only another read can tell. */
                 child->is_stale = child->seen > folder->seen;

@@ -33,6 +33,7 @@ struct mirror_node {
         struct zk_value value;      /* `r`: 0, -ENOENT, -EPERM, or -EAGAIN before the first read */
         char *last_valid;           /* of a guarded znode that has existed; "" if it never was valid */
         uint64_t since, seen;
+        uint64_t listing; /* the last of its folder that had it */
         enum mirror_scope scope;
         int depth; /* how many levels below it are copied */
         bool is_stale, needs_listing;
@@ -51,7 +52,8 @@ struct mirror_core {
         struct list roots;
         struct mirror_node *assignments, *settings, *brokers; /* three of the roots */
         struct mirror_node *defaults[3]; /* of the cluster, of this broker, and the remembered ones */
-        uint64_t clock, lost[MIRROR_N_SCOPES];
+        uint64_t clock, listings, lost[MIRROR_N_SCOPES];
+        uint64_t denial_changed; /* the clock when a read was last denied, or permitted again */
         bool has_broken;  /* a node has been found to await a repair since mirror_core_forget_broken() */
         unsigned changed; /* the scopes in which a value has changed; the caller resets it */
 };

@@ -39,14 +39,25 @@ static int apply(const struct acl_source *from, struct buf *list, bool present, 
                 return -ENOMEM;
         if (n > 0)
                 qsort(changes, n, sizeof(*changes), by_resource);
-        for (size_t first = 0, end; first < n; first = end) {
-                int r;
+        for (size_t i = 0; i < n; i++)
+                acls[i] = changes[i].acl;
+        for (size_t first = 0, end = 0; first < n;) {
+                struct acl_change patterns[RECORDS_AT_ONCE];
+                int results[RECORDS_AT_ONCE];
+                size_t count = 0;
 
-                for (end = first; end < n && by_resource(&changes[first], &changes[end]) == 0; end++)
-                        acls[end] = changes[end].acl;
-                r = from->error ?: acls_change(from->z, acls + first, end - first, present);
-                for (size_t i = first; i < end; i++)
-                        *changes[i].error_code = record_error(r, changes[i].error_message);
+                for (; count < RECORDS_AT_ONCE && end < n; count++) {
+                        patterns[count] = (struct acl_change){acls + end, 0, present};
+                        for (; end < n && by_resource(patterns[count].acls, acls + end) == 0; end++)
+                                patterns[count].n++;
+                        results[count] = from->error;
+                }
+                if (from->error == 0)
+                        acls_change(from->z, patterns, count, results);
+                for (size_t k = 0; k < count; k++)
+                        for (size_t i = 0; i < patterns[k].n; i++, first++)
+                                *changes[first].error_code =
+                                        record_error(results[k], changes[first].error_message);
                 from->keep_up(from->userdata);
         }
         return 0;

@@ -1,5 +1,7 @@
 #include "security/acl_znodes.h"
 
+#include <assert.h>
+
 #include "auth/security_settings.h"
 #include "base/slog.h"
 #include "security/records.h"
@@ -143,12 +145,6 @@ static int append_entry(json_t *entries, const struct acl *a)
         return json_array_append_new(entries, entry) < 0 ? -EILSEQ : 0;
 }
 
-struct wanted {
-        const struct acl *acls;
-        size_t n;
-        bool present;
-};
-
 /* Puts the ACLs into @seen, and appends those that were not in it to @entries, which may be NULL. */
 static int take_new(struct map *seen, const struct acl *acls, size_t n, json_t *entries)
 {
@@ -173,7 +169,7 @@ static int edit(const struct zk_value *old, const void *userdata, json_t **ret)
         cleanup_with(arena_donep) struct arena a = {0};
         cleanup_with(map_freep) struct map *seen = map_new();
         json_auto_t *entries = json_array();
-        const struct wanted *w = userdata;
+        const struct acl_change *w = userdata;
         struct acl_list list;
         int r = seen ? acls_decode(w->acls, old->data, old->len, &a, &list) : -ENOMEM;
 
@@ -189,25 +185,41 @@ static int edit(const struct zk_value *old, const void *userdata, json_t **ret)
         return *ret ? 0 : -ENOMEM;
 }
 
-int acls_change(struct zk_admin *z, const struct acl *acl, size_t n, bool present)
+struct change_texts {
+        char path[RECORD_PATH_SIZE], notification[RECORD_PATH_SIZE * 2];
+};
+
+static struct record_change describe_change(const struct acl_change *change, struct change_texts *t)
 {
+        const struct acl *acl = change->acls;
         const char *type = acl_resource_names[acl->resource_type];
-        struct wire_str name = acl->resource_name;
+        const struct wire_str name = acl->resource_name;
+        const bool is_prefixed = acl->resource_pattern_type == ACL_PREFIXED;
         json_auto_t *event = json_pack("{s:i, s:s, s:s#, s:s}", "version", 1, "resourceType", type, "name",
                                        name.data, name.len, "patternType", "PREFIXED");
-        cleanup_with(freep) char *extended = json_dumps(event, JSON_COMPACT);
-        char path[RECORD_PATH_SIZE], literal[RECORD_PATH_SIZE];
-        struct record_change c = {path, notification_feeds[FEED_LITERAL].prefix, literal,
-                                  edit, &(struct wanted){acl, n, present},       .skips_same = true};
-        size_t used = parent_path(acl, path);
+        size_t used = parent_path(acl, t->path);
 
-        if (!extended)
-                return -EILSEQ;
-        (void)snprintf(path + used, sizeof(path) - used, "/%.*s", name.len, name.data);
-        (void)snprintf(literal, sizeof(literal), "%s:%.*s", type, name.len, name.data);
-        if (acl->resource_pattern_type == ACL_PREFIXED) {
-                c.notification_prefix = notification_feeds[FEED_PREFIXED].prefix;
-                c.notification = extended;
-        }
-        return record_change(z, &c);
+        (void)snprintf(t->path + used, sizeof(t->path) - used, "/%.*s", name.len, name.data);
+        memset(t->notification, 0, sizeof(t->notification));
+        /* Without memory it stays empty, and a malformed notification makes the brokers read all ACLs. */
+        if (is_prefixed)
+                (void)json_dumpb(event, t->notification, sizeof(t->notification) - 1, JSON_COMPACT);
+        else
+                (void)snprintf(t->notification, sizeof(t->notification), "%s:%.*s", type, name.len,
+                               name.data);
+        return (struct record_change){
+                t->path,         notification_feeds[is_prefixed ? FEED_PREFIXED : FEED_LITERAL].prefix,
+                t->notification, edit,
+                change,          .skips_same = true};
+}
+
+void acls_change(struct zk_admin *z, const struct acl_change *changes, size_t n, int *ret)
+{
+        struct record_change records[RECORDS_AT_ONCE] = {0};
+        struct change_texts texts[RECORDS_AT_ONCE];
+
+        assert(n <= RECORDS_AT_ONCE);
+        for (size_t i = 0; i < n; i++)
+                records[i] = describe_change(&changes[i], &texts[i]);
+        records_change(z, records, n, ret);
 }

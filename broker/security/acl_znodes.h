@@ -12,9 +12,15 @@ int acls_decode(const struct acl *resource, const char *text, size_t len, struct
 /* Makes @set equal to @cache. It has what @cache had at the clock @since, so only later changes are parsed; 0
  * for an empty set. -EPERM leaves it unchanged. After -ENOMEM, only a repeated call makes it usable. */
 int acls_update(const struct mirror_core *cache, uint64_t since, struct acl_set *set) must_check;
-/* Adds or removes exactly the @n @acls, which have one resource pattern, and notifies the brokers. It writes
- * once, or not at all if nothing changes. */
-int acls_change(struct zk_admin *z, const struct acl *acls, size_t n, bool present) must_check;
+
+struct acl_change { /* adds or removes exactly these, which have one resource pattern */
+        const struct acl *acls;
+        size_t n;
+        bool present;
+};
+/* Writes each of up to RECORDS_AT_ONCE patterns once, or not at all if nothing changes, and notifies the
+ * brokers. @ret gets a result for each. */
+void acls_change(struct zk_admin *z, const struct acl_change *changes, size_t n, int *ret);
 
 struct acl_source {
         struct zk_admin *z;

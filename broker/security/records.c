@@ -1,12 +1,14 @@
 #include "security/records.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
 #include "wire/error.h"
 #include "zk/znode.h"
 
-#define ATTEMPTS 20
+#define ATTEMPTS           20
+#define SHARED_WRITE_BYTES ((size_t)256 * 1024)
 
 int records_read(struct records_source from, const char *parent, struct arena *a, struct records *ret)
 {
@@ -32,34 +34,57 @@ int records_read(struct records_source from, const char *parent, struct arena *a
         return zk_admin_get_all(from.z, paths, ret->n, a, ret->values);
 }
 
-static int change_once(struct zk_admin *z, const struct record_change *c)
+/* Returns how many operations it has put into @ops: none if nothing changes, or two. */
+static int plan_change(const struct record_change *c, const struct zk_value *old, struct arena *a,
+                       struct zk_op ops[2])
 {
-        struct zk_op ops[] = {{ZK_OP_CREATE_SEQUENTIAL, c->notification_prefix, c->notification, -1},
-                              {.path = c->path}};
-        cleanup_with(arena_donep) struct arena a = {0};
         cleanup_with(freep) char *text = NULL;
         json_auto_t *content = NULL;
-        struct zk_value old;
-        int r = zk_admin_get_all(z, &c->path, 1, &a, &old);
+        int r = c->edit(old, c->userdata, &content);
 
-        if (r == 0)
-                r = c->edit(&old, c->userdata, &content);
-        if (r < 0 || (!content && old.r < 0))
+        if (r < 0 || (!content && old->r < 0))
                 return r;
         text = content ? json_dumps(content, JSON_COMPACT) : NULL;
         if (content && !text)
                 return -ENOMEM;
-        if (c->skips_same && text && old.r == 0 && strcmp(text, old.data) == 0)
+        if (c->skips_same && text && old->r == 0 && strcmp(text, old->data) == 0)
                 return 0;
-        ops[1].type = !content ? ZK_OP_DELETE : old.r < 0 ? ZK_OP_CREATE : ZK_OP_SET;
-        ops[1].data = text;
-        ops[1].version = old.version;
-        return zk_admin_multi(z, ops, ARRAY_SIZE(ops));
+        ops[0] = (struct zk_op){ZK_OP_CREATE_SEQUENTIAL, c->notification_prefix, c->notification, -1};
+        ops[1] = (struct zk_op){!text        ? ZK_OP_DELETE
+                                : old->r < 0 ? ZK_OP_CREATE
+                                             : ZK_OP_SET,
+                                c->path, text ? arena_strndup(a, text, strlen(text)) : NULL, old->version};
+        return text && !ops[1].data ? -ENOMEM : 2;
+}
+
+/* All or nothing. */
+static int change_once(struct zk_admin *z, const struct record_change *c, size_t n)
+{
+        cleanup_with(arena_donep) struct arena a = {0};
+        struct zk_op ops[2 * RECORDS_AT_ONCE];
+        struct zk_value old[RECORDS_AT_ONCE];
+        const char *paths[RECORDS_AT_ONCE] = {0};
+        size_t n_ops = 0, bytes = 0;
+        int r;
+
+        assert(n > 0 && n <= RECORDS_AT_ONCE);
+        for (size_t i = 0; i < n; i++)
+                paths[i] = c[i].path;
+        r = zk_admin_get_all(z, paths, n, &a, old);
+        for (size_t i = 0; r >= 0 && i < n; i++) {
+                r = plan_change(&c[i], &old[i], &a, ops + n_ops);
+                bytes += r > 0 ? strlen(ops[n_ops + 1].data ?: "") : 0;
+                n_ops += (size_t)MAX(r, 0);
+        }
+        if (r < 0 || n_ops == 0)
+                return MIN(r, 0);
+        /* ZooKeeper closes the connection of a request that is too large. */
+        return n > 1 && bytes > SHARED_WRITE_BYTES ? -E2BIG : zk_admin_multi(z, ops, n_ops);
 }
 
 int record_change(struct zk_admin *z, const struct record_change *c)
 {
-        int r = change_once(z, c);
+        int r = change_once(z, c, 1);
 
         for (int i = 1; i < ATTEMPTS && (r == -ESTALE || r == -EEXIST || r == -ENOENT); i++) {
                 r = zk_admin_create_parents(z, c->path);
@@ -67,9 +92,18 @@ int record_change(struct zk_admin *z, const struct record_change *c)
                         r = zk_admin_create_parents(z, c->notification_prefix);
                 if (r < 0)
                         break;
-                r = change_once(z, c);
+                r = change_once(z, c, 1);
         }
         return r;
+}
+
+void records_change(struct zk_admin *z, const struct record_change *c, size_t n, int *ret)
+{
+        const int together = n > 1 ? change_once(z, c, n) : -EAGAIN;
+
+        /* Only single writes show which of them fails, and create missing folders. */
+        for (size_t i = 0; i < n; i++)
+                ret[i] = together == 0 ? 0 : record_change(z, &c[i]);
 }
 
 int record_change_config(struct zk_admin *z, struct record_change c)

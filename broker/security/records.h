@@ -8,6 +8,7 @@
 #include "wire/types.h"
 
 #define RECORD_PATH_SIZE 1024
+#define RECORDS_AT_ONCE  (ZK_ADMIN_MULTI_MAX / 2)
 
 struct records {
         char **names;
@@ -37,7 +38,10 @@ struct record_change {
 
 /* Writes the znode and its notification atomically. */
 int record_change(struct zk_admin *z, const struct record_change *c) must_check;
-/* The same for a znode under /config, whose notification it supplies. */
+/* The same for @n different znodes, in one transaction if possible, with a result for each in @ret. Every
+ * broker reads ZooKeeper after each transaction. A change may be made twice. */
+void records_change(struct zk_admin *z, const struct record_change *c, size_t n, int *ret);
+/* As record_change(), for a znode under /config, whose notification it supplies. */
 int record_change_config(struct zk_admin *z, struct record_change c) must_check;
 /* The content of such a znode, with no settings if it is empty or absent; NULL if it is not JSON. */
 json_t *record_parse_config(const struct zk_value *v);

@@ -1,6 +1,7 @@
 #include "zk/znode_json.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/parse.h"
@@ -133,28 +134,30 @@ bool znode_text_valid(const char *s, size_t len)
 
 int znode_put_string(struct buf *out, const char *s)
 {
-        size_t plain;
+        const size_t len = strlen(s);
+        size_t escapes = 0;
+        char *to;
         int r;
 
-        r = buf_append_str(out, "\"");
+        for (size_t i = 0; i < len; i++)
+                escapes += (unsigned char)s[i] < 0x20 ? 5U : s[i] == '"' || s[i] == '\\';
+        r = buf_reserve(out, len + escapes + 2);
         if (r < 0)
                 return r;
-        for (; *s; s += plain) {
-                for (plain = 0;
-                     s[plain] && (unsigned char)s[plain] >= 0x20 && s[plain] != '"' && s[plain] != '\\';
-                     plain++)
-                        ;
-                r = buf_append(out, s, plain);
-                if (r < 0)
-                        return r;
-                if (!s[plain])
-                        break;
-                r = buf_printf(out, "\\u%04x", (unsigned char)s[plain]);
-                if (r < 0)
-                        return r;
-                plain++;
+        to = (char *)out->data + out->len;
+        *to++ = '"';
+        for (; *s; s++) {
+                if ((unsigned char)*s < 0x20) {
+                        to += snprintf(to, 7, "\\u%04x", *s);
+                        continue;
+                }
+                if (*s == '"' || *s == '\\')
+                        *to++ = '\\';
+                *to++ = *s;
         }
-        return buf_append_str(out, "\"");
+        *to = '"';
+        out->len += len + escapes + 2;
+        return 0;
 }
 
 int znode_put_ids(struct buf *out, const int32_t *ids, size_t n)

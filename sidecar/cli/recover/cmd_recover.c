@@ -267,7 +267,7 @@ static int plan_content(struct recovery *r)
 /* Call judge_backups() first. -EDOM: the operator has to choose. */
 static int make_plan(struct recovery *r)
 {
-        int e = backup_read_znodes(r->cluster.zk, NULL, &r->present) ?: backup_read_deleting(r->cluster.zk, &r->present)
+        int e = backup_read_znodes(r->cluster.zk, &r->present) ?: backup_read_deleting(r->cluster.zk, &r->present)
                         ?: backup_read_counters(r->cluster.zk, &r->disks.highest);
         struct states states;
 

@@ -418,24 +418,31 @@ static void a_new_topic_overtakes_a_rebuild_and_a_change_causes_none(void **stat
 static void a_denied_folder_is_not_empty_for_the_acls_or_the_backup(void **state)
 {
         static const char *const denied[] = {"/kafka-acl/Topic/t", "/kafka-acl/Topic", "/kafka-acl"};
+        struct mirror_copy copy = {0};
+        size_t n_others;
 
         (void)state;
         start(NULL);
+        assert_int_equal(sync_all(false), 0);
+        assert_int_equal(backup_update_copy(mirror_lock(f.mirror), &copy), 0);
+        mirror_unlock(f.mirror);
+        n_others = json_object_size(copy.znodes);
         fake_put(denied[0], "{\"version\":1,\"acls\":[]}");
         for (size_t i = 0; i < ARRAY_SIZE(denied); i++) {
                 cleanup_with(acl_set_done) struct acl_set acls = {0};
-                cleanup_with(backup_done) struct backup backup = {0};
                 const struct mirror_core *c;
 
                 fake_deny(denied[i], true);
                 assert_int_equal(sync_all(false), 0);
                 c = mirror_lock(f.mirror);
                 assert_int_equal(acls_update(c, 0, &acls), -EPERM);
-                assert_int_equal(backup_read_znodes(NULL, c, &backup), 0);
+                assert_int_equal(backup_update_copy(c, &copy), 0);
                 mirror_unlock(f.mirror);
-                assert_true(json_is_null(json_object_get(backup.znodes, denied[i])));
+                assert_true(json_is_null(json_object_get(copy.znodes, denied[i])));
+                assert_int_equal(json_object_size(copy.znodes), n_others + 1);
                 fake_deny(denied[i], false);
         }
+        json_decref(copy.znodes);
         finish();
 }
 

@@ -37,7 +37,7 @@ static void a_broker_is_written_as_version_5_and_read_back(void **state)
                             "\"listener_security_protocol_map\":{\"INTERNAL\":\"SSL\","
                             "\"PLAINTEXT\":\"PLAINTEXT\"},"
                             "\"endpoints\":[\"INTERNAL://[fd00::1]:9093\",\"PLAINTEXT://b1.example:9092\"],"
-                            "\"rack\":\"r\\u00221\\u005c\",\"admin_endpoint\":\"http://b1.example:8080\","
+                            "\"rack\":\"r\\\"1\\\\\",\"admin_endpoint\":\"http://b1.example:8080\","
                             "\"release\":\"" STEPDOWN_VERSION "\","
                             "\"jmx_port\":-1,\"port\":9092,\"host\":\"b1.example\",\"version\":5,"
                             "\"timestamp\":\"1700000000000\"}");
