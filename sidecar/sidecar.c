@@ -224,7 +224,7 @@ static int on_heartbeat(struct loop *l, void *userdata)
         (void)l;
         (void)sd_notify(0, "WATCHDOG=1"); /* ignored where no watchdog is set */
         /* The command that would have restarted the broker has been killed. */
-        if (drain_phase_is_active(st->state) && st->terms.at_limit == LIMIT_WITHDRAWS &&
+        if (drain_phase_is_active(st->state) && drain_status_may_withdraw(st) &&
             !control_has_subscribers(s->control))
                 drain_run_withdraw(s->run);
         if (drain_phase_is_active(st->state)) {
@@ -412,7 +412,7 @@ static void on_shutdown(bool begins, void *userdata)
         job.host = HOST_GOES_DOWN;
         if (!begins) {
                 if (strcmp(drain_run_status(s->run)->requested_by, SHUTDOWN_ASKS) == 0)
-                        drain_run_undo(s->run);
+                        drain_run_undo_own(s->run, SHUTDOWN_ASKS);
                 return;
         }
         if (drain_run_start(s->run, &job) < 0)

@@ -297,8 +297,48 @@ void admin_get_drain(struct http_request *r)
                              r);
 }
 
+struct own_undo {
+        struct http_request *request;
+        char requested_by[];
+};
+
+/* A client that has only joined a drain must not undo it when it gives up. */
+static void undo_if_own(int16_t error, const struct drain_status *s, void *userdata)
+{
+        cleanup_with(freep) struct own_undo *u = userdata;
+        struct http_request *r = u->request;
+        const struct slot_holder *h = s && s->holder && s->holder->broker == r->id ? s->holder : NULL;
+
+        if (!s || (h && strcmp(h->requested_by, u->requested_by) != 0))
+                on_drain(error, s, r);
+        else
+                controller_drain_undo(admin_of(r)->env.controller, r->id, -1, on_drain, r);
+}
+
+static void delete_own_drain(struct http_request *r, const char *requested_by)
+{
+        size_t size = strlen(requested_by) + 1;
+        struct own_undo *u = malloc(sizeof(*u) + size);
+
+        if (!u) {
+                http_reply_json(r, MHD_HTTP_INTERNAL_SERVER_ERROR, NULL);
+                return;
+        }
+        u->request = r;
+        memcpy(u->requested_by, requested_by, size);
+        http_wait_begin(r);
+        controller_drain_get(admin_of(r)->env.controller, r->id, NULL, &(struct host_stop){0}, undo_if_own,
+                             u);
+}
+
 void admin_delete_drain(struct http_request *r)
 {
+        const char *requested_by = http_query(r, "requested_by");
+
+        if (requested_by) {
+                delete_own_drain(r, requested_by);
+                return;
+        }
         http_wait_begin(r);
         controller_drain_undo(admin_of(r)->env.controller, r->id, -1, on_drain, r);
 }

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "base/text.h"
 
 enum drain_hold_verdict drain_hold_judge(int64_t epoch, const struct drain_reply *a)
 {
@@ -25,6 +26,12 @@ enum drain_hold_verdict drain_hold_judge(int64_t epoch, const struct drain_reply
 
 void drain_hold_begin(struct drain_hold *h, const struct stop_status *s, int64_t hold_ms)
 {
+        /* A restart has joined the drain that was held and has given up, which leaves that drain as it was.
+         */
+        if (drain_status_may_withdraw(s) && drain_phase_is_failure(s->state)) {
+                h->watching = h->drain_id[0] && strcmp(h->drain_id, s->drain_id) == 0;
+                return;
+        }
         /* Incomplete: only if a controller had taken it up, and for the broker it was meant for. */
         h->watching = (s->state == DRAIN_DRAINED || s->state == DRAIN_INCOMPLETE) &&
                       s->initial != DRAIN_UNKNOWN && s->why != DRAIN_WHY_WRONG_HOST;
@@ -32,7 +39,7 @@ void drain_hold_begin(struct drain_hold *h, const struct stop_status *s, int64_t
         h->until_ms =
                 clock_mono_ms() + MAX(MIN(s->ended_real_ms + hold_ms - clock_real_ms(), hold_ms), INT64_C(0));
         h->epoch = s->epoch;
-        memcpy(h->drain_id, s->drain_id, sizeof(h->drain_id));
+        text_copy(h->drain_id, sizeof(h->drain_id), h->watching ? s->drain_id : "");
 }
 
 void drain_hold_end(struct drain_hold *h)

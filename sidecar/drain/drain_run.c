@@ -2,6 +2,7 @@
  * they are fed to the core by the same loop that performs the effects, so nothing recurses. */
 #include "drain/drain_run.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -135,7 +136,8 @@ static int start_controller_call(struct drain_run *run, enum drain_call call)
         else
                 request.ask = &ask;
         return send_request(run, request, run->core.endpoint,
-                            request.attempt.withdraws ? on_withdrawn : on_controller, &run->controller_call);
+                            run->core.declined != DRAIN_IDLE ? on_withdrawn : on_controller,
+                            &run->controller_call);
 }
 
 static void cancel_calls(struct drain_run *run)
@@ -621,7 +623,7 @@ const struct stop_request *drain_run_request(const struct drain_run *run)
         return &run->core.request;
 }
 
-void drain_run_undo(struct drain_run *run)
+static void undo(struct drain_run *run, enum drain_event_type type)
 {
         drop_query(run);
         if (run->started_real_ms == 0)
@@ -633,7 +635,19 @@ void drain_run_undo(struct drain_run *run)
                 stop_is_local(&run->core.request) && drain_phase_is_active(run->core.state);
         run->override = (struct wait_override){0};
         run->ended_real_ms = 0;
-        feed(run, &(struct drain_event){.type = DRAIN_EV_UNDO});
+        feed(run, &(struct drain_event){.type = type});
+}
+
+void drain_run_undo(struct drain_run *run)
+{
+        undo(run, DRAIN_EV_UNDO);
+}
+
+void drain_run_undo_own(struct drain_run *run, const char *requested_by)
+{
+        assert(requested_by[0]);
+        text_copy(run->core.request.requested_by, sizeof(run->core.request.requested_by), requested_by);
+        undo(run, DRAIN_EV_UNDO_OWN);
 }
 
 void drain_run_withdraw(struct drain_run *run)

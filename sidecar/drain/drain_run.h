@@ -37,6 +37,8 @@ const struct stop_request *drain_run_request(const struct drain_run *run);
 void drain_run_withdraw(struct drain_run *run);
 /* The operator's decision that applies to the next stop. */
 enum override_kind drain_run_override(const struct drain_run *run);
+/* An undo that spares the broker's drain unless @requested_by has begun it, in this run or another. */
+void drain_run_undo_own(struct drain_run *run, const char *requested_by);
 void drain_run_undo(struct drain_run *run);        /* D2: give leadership back */
 void drain_run_broker_gone(struct drain_run *run); /* its process has ended */
 void drain_run_lost(struct drain_run *run);        /* an ended drain is kept by the controller no longer */

@@ -84,6 +84,11 @@ static inline bool drain_status_is_open(const struct stop_status *s)
 {
         return s->is_held || stop_terms_are_open(&s->terms);
 }
+/* Whether every caller of the drain would leave the broker running after a failure. */
+static inline bool drain_status_may_withdraw(const struct stop_status *s)
+{
+        return s->terms.at_limit == LIMIT_WITHDRAWS;
+}
 /* Whether a service's stop waits for a cause that the line names. */
 bool drain_status_stop_waits(const struct stop_status *s);
 /* What the operator who ran systemctl needs to know about such a stop. */

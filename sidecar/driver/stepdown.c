@@ -79,6 +79,10 @@ static void format_url(const struct driver_request *q, char url[URL_SIZE])
                 query = "?drain_id=";
                 /* Without the ID this poll renews no lease, but the next one does. */
                 (void)!http_append_escaped(value, sizeof(value), q->ask->drain_id);
+        } else if (q->op == DRIVER_DRAIN_UNDO && q->attempt.withdraws) {
+                query = "?requested_by=";
+                /* The buffer holds any text with every byte escaped. */
+                (void)!http_append_escaped(value, sizeof(value), q->ask->requested_by);
         } else if (q->op == DRIVER_DEMOTE_UNDO && q->leaving) {
                 query = "?only=leaving";
         } else if (q->op == DRIVER_CHECK && q->whole_rack) {

@@ -22,7 +22,7 @@ void drain_check(const struct stop_machine *d)
                 assert(d->remaining == 0 && d->leaders == 0);
         if (d->state == DRAIN_DRAINED)
                 assert(d->round_remaining == 0 && d->round_leaders == 0 && d->moved == d->confirm_moved);
-        assert(d->declined == DRAIN_IDLE || d->state == DRAIN_UNDOING);
+        assert(d->declined == DRAIN_IDLE || (d->state == DRAIN_UNDOING && d->undoes_only_own));
         if (d->state == DRAIN_CLEARED)
                 assert(d->controller_state == CONTROLLER_CLEARED);
         if (drain_phase_is_ended(d->state))
@@ -62,6 +62,7 @@ static void end(struct stop_machine *d, enum drain_phase verdict, enum drain_why
                 d->declined = DRAIN_IDLE;
         } else if (must_withdraw) {
                 d->declined = verdict;
+                d->undoes_only_own = true;
                 start_undo(d, why, now_ms, fx);
                 return;
         }
@@ -765,17 +766,33 @@ static void dispatch(struct stop_machine *d, const struct drain_event *ev, int64
         case DRAIN_EV_START:
         case DRAIN_EV_LOST:
         case DRAIN_EV_UNDO:
+        case DRAIN_EV_UNDO_OWN:
         case N_DRAIN_EVENTS:
                 break;
         }
 }
 
-/* An undo is requested during a withdrawal. Its caller needs to know whether the undo succeeds. */
-static void adopt_withdrawal(struct stop_machine *d, int64_t now_ms)
+static void on_undo(struct stop_machine *d, bool only_own, int64_t now_ms, struct drain_effects *fx)
 {
-        d->declined = DRAIN_IDLE;
-        d->why = DRAIN_WHY_UNDONE;
-        wait_start_undo(d, true, now_ms);
+        /* The request in flight may spare the very drain that this caller means. */
+        bool widens = d->undoes_only_own && !only_own;
+
+        if (d->state != DRAIN_UNDOING) {
+                d->undoes_only_own = only_own;
+                start_undo(d, DRAIN_WHY_UNDONE, now_ms, fx);
+                return;
+        }
+        /* Unlike a caller that withdraws, this one needs to know whether the undo succeeds. */
+        if (d->declined != DRAIN_IDLE) {
+                d->declined = DRAIN_IDLE;
+                d->why = DRAIN_WHY_UNDONE;
+                wait_start_undo(d, true, now_ms);
+        }
+        if (widens) {
+                d->undoes_only_own = false;
+                drop_calls(d, fx);
+                start_round(d, fx);
+        }
 }
 
 void drain_handle(struct stop_machine *d, const struct drain_event *ev, int64_t now_ms,
@@ -788,10 +805,8 @@ void drain_handle(struct stop_machine *d, const struct drain_event *ev, int64_t 
                 wait_update(d, now_ms);
         if (ev->type == DRAIN_EV_START && !active)
                 on_start(d, ev, now_ms, ret);
-        else if (ev->type == DRAIN_EV_UNDO && d->state != DRAIN_UNDOING)
-                start_undo(d, DRAIN_WHY_UNDONE, now_ms, ret);
-        else if (ev->type == DRAIN_EV_UNDO && d->declined != DRAIN_IDLE)
-                adopt_withdrawal(d, now_ms);
+        else if (ev->type == DRAIN_EV_UNDO || ev->type == DRAIN_EV_UNDO_OWN)
+                on_undo(d, ev->type == DRAIN_EV_UNDO_OWN, now_ms, ret);
         else if (ev->type == DRAIN_EV_LOST && drain_phase_may_follow(d->state, DRAIN_LOST))
                 end(d, DRAIN_LOST, DRAIN_WHY_SLOT_LOST, now_ms, ret);
         else if (active)

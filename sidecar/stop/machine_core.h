@@ -113,9 +113,10 @@ enum drain_event_type {
         DRAIN_EV_BROKER_FAILED,
         DRAIN_EV_WRONG_HOST,  /* whom it drains is not the broker that is being stopped */
         DRAIN_EV_BROKER_GONE, /* its process has ended */
-        DRAIN_EV_UNDO,
-        DRAIN_EV_WITHDRAW, /* the caller has been interrupted; ignored unless it may withdraw */
-        DRAIN_EV_LOST,     /* the controller keeps an ended drain no longer: the broker may lead again */
+        DRAIN_EV_UNDO,        /* of the broker's drain, whichever client has requested it */
+        DRAIN_EV_UNDO_OWN,    /* only of a drain that has the requester of `request` */
+        DRAIN_EV_WITHDRAW,    /* the caller has been interrupted; ignored unless it may withdraw */
+        DRAIN_EV_LOST,        /* the controller keeps an ended drain no longer: the broker may lead again */
         N_DRAIN_EVENTS
 };
 
@@ -195,6 +196,7 @@ struct stop_machine {
         bool lost_ensemble;  /* as last reported; see struct drain_event */
         bool is_disowned;    /* the controller does not know the broker, although that responds */
         enum drain_phase declined; /* the verdict that follows the undo; DRAIN_IDLE: it is an ordinary undo */
+        bool undoes_only_own;      /* the undo spares a drain that another client has requested */
         bool far_back;             /* in a long queue */
         bool all_stopping;         /* as last reported: no broker means to keep running */
         bool hurried;              /* the deadline has overruled a wait */

@@ -1,6 +1,7 @@
 #include "stop/request_core.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/json_get.h"
@@ -19,6 +20,14 @@ void stop_request_describe(struct stop_request *r, const char *reason, const cha
 {
         text_copy(r->reason, sizeof(r->reason), reason ?: "");
         text_copy(r->requested_by, sizeof(r->requested_by), requested_by ?: "");
+}
+
+void stop_request_describe_command(struct stop_request *r, const char *reason, const char *command, int pid)
+{
+        stop_request_describe(r, reason, command);
+        /* Its undo must spare a drain that the same command has begun earlier. */
+        if (r->caller == BY_TURN)
+                (void)snprintf(r->requested_by, sizeof(r->requested_by), "%.200s (pid %d)", command, pid);
 }
 
 /* --- a second caller --- */

@@ -61,7 +61,7 @@ struct stop_attempt {
         bool strict;                /* also reject a stop that is unsafe for good */
         bool queues;                /* the client is waiting, and polls steadily enough to keep a place */
         bool renew_only;            /* a poll after the verdict, which must not start a drain */
-        bool withdraws;             /* an undo that concerns only the client's own drain */
+        bool withdraws;             /* an undo that spares a drain with another `requested_by` */
         bool is_stalled, only_dead; /* see struct exit_terms */
         bool awaits_records_check;  /* the client has evidence for an exit that records at risk close */
 };
@@ -70,6 +70,8 @@ struct stop_attempt {
 struct stop_request stop_request_of_drain(const char *drain_id);
 /* Sets the two texts, which may be NULL. */
 void stop_request_describe(struct stop_request *r, const char *reason, const char *requested_by);
+/* The same for a command. One that takes a turn is named with its @pid. */
+void stop_request_describe_command(struct stop_request *r, const char *reason, const char *command, int pid);
 /* Adds the request @next of a caller that joins the drain of @r. It leaves the deadline to drain_join(). */
 void stop_request_merge(struct stop_request *r, const struct stop_request *next);
 

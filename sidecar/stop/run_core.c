@@ -95,7 +95,7 @@ struct stop_request drain_next_request(const struct stop_machine *d, int64_t now
         *ret = (struct stop_attempt){.last_leaders = d->remaining,
                                      .strict = d->params.fails_if_unsafe,
                                      .queues = drain_phase_is_waiting(d->state),
-                                     .withdraws = d->declined != DRAIN_IDLE};
+                                     .withdraws = d->state == DRAIN_UNDOING && d->undoes_only_own};
         wait_describe_exits(d, now_ms, ret);
         ask.epoch = d->epoch;
         ask.replace &= d->state == DRAIN_WAITING;

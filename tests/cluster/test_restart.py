@@ -67,6 +67,18 @@ class Restart(DrainCase):
         self.assertIn("keeps running", self.assert_exits(self.begin(1, fails=True), 1))
         self.assertEqual((self.cluster[1].pid(), self.drain_status(1)["state"]), (before, "none"))
 
+    def test_a_restart_or_a_roll_that_fails_spares_an_operators_drain(self):
+        self.assertEqual(self.drain(1, drain_id="earlier", requested_by="stepdown drain")[0], 200)
+        self.addCleanup(self.undo, 1)
+        self.wait_drained(1)
+        self.assert_exits(self.begin(1, fails=True), 1)
+        self.assertEqual(self.drain_status(1)["drain_id"], "earlier")
+        roll = self.cluster.client("roll", "--config", self.cluster[1].dir / "sidecar.yaml", "--brokers", 1,
+                                   "--degraded", "--host-command", "sh -c", "--restart", "false", "--verdict", "",
+                                   "--state", self.cluster.dir / "spares.json", timeout=180)
+        self.assertIn("returning it to service", roll.stdout + roll.stderr)
+        self.assertEqual(self.drain_status(1)["drain_id"], "earlier")
+
     def test_a_stop_without_its_own_record_is_not_called_protected(self):
         self.assert_exits(self.begin(1), 0)
         (self.cluster[1].dir / "last-stop.json").rename(self.cluster[1].dir / "earlier.json")

@@ -1,6 +1,7 @@
 #include "cli/drain/caller.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/text.h"
 
@@ -57,7 +58,7 @@ struct stop_request caller_request(const struct drain_session_options *o, const 
         r.cluster_stop = o->cluster_stop || fate == FATE_CLUSTER_ENDS;
         r.host = jobs.host_goes_down ? HOST_GOES_DOWN : o->host;
         r.main_pid = o->main_pid;
-        stop_request_describe(&r, o->reason, o->requested_by);
+        stop_request_describe_command(&r, o->reason, o->requested_by, getpid());
         text_copy(r.invocation_id, sizeof(r.invocation_id), getenv("INVOCATION_ID") ?: "");
         return r;
 }

@@ -524,7 +524,7 @@ static void on_signal(int signo, void *userdata)
         struct session *s = userdata;
         /* A service or another operator may have joined the drain, which then is not ours to undo. */
         bool is_ours = stop_may_withdraw(&s->request) &&
-                       (s->last.terms.at_limit == LIMIT_WITHDRAWS || s->last.state == DRAIN_IDLE);
+                       (drain_status_may_withdraw(&s->last) || s->last.state == DRAIN_IDLE);
 
         (void)signo;
         if (!is_ours || s->withdraws) {

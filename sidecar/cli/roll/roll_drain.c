@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/list.h"
@@ -182,7 +183,7 @@ static void fill_job(const struct work *w, struct stop_request *ret)
                          &(struct stop_options){.deadline_ms = o->deadline_ms, .intent = STOP_INTENT_RESTART},
                          &w->drains->config->limits);
         if (o->is_local)
-                stop_request_describe(ret, o->reason ?: "restart", "stepdown restart");
+                stop_request_describe_command(ret, o->reason ?: "restart", "stepdown restart", getpid());
         else
                 stop_request_describe(ret, reason, ROLL_REQUESTER);
 }
@@ -207,6 +208,15 @@ static void on_change(struct drain_run *run, enum drain_phase from, void *userda
         }
 }
 
+/* An operator may have drained the broker before, and still relies on that drain. */
+static void undo(struct work *w)
+{
+        struct stop_request job;
+
+        fill_job(w, &job);
+        drain_run_undo_own(w->run, job.requested_by);
+}
+
 static int begin(struct roll_drains *d, struct work *w)
 {
         struct stop_request job;
@@ -222,7 +232,7 @@ static int begin(struct roll_drains *d, struct work *w)
         if (d->options->is_local && d->config->broker_kind == BROKER_KAFKA)
                 drain_run_advise(w->run, "interrupt this command, begin systemctl restart, and then run ");
         if (w->job == ROLL_JOB_UNDO) {
-                drain_run_undo(w->run);
+                undo(w);
                 return 0;
         }
         fill_job(w, &job);
@@ -237,7 +247,7 @@ int roll_drains_begin(struct roll_drains *d, int32_t id, enum roll_job job)
         if (w && job == ROLL_JOB_UNDO) {
                 w->job = job;
                 loop_timer_disarm(w->over);
-                drain_run_undo(w->run);
+                undo(w);
                 w = NULL; /* it stays in the list */
                 return 0;
         }

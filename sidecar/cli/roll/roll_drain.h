@@ -25,5 +25,6 @@ int roll_drains_new(struct loop *loop, const struct sidecar_config *config,
 struct roll_drains *roll_drains_free(struct roll_drains *d);
 DEFINE_FREEP(struct roll_drains, roll_drains_free)
 
-/* ROLL_JOB_DRAIN, or ROLL_JOB_UNDO, which ends a drain that runs. -errno: done() does not come. */
+/* ROLL_JOB_DRAIN, or ROLL_JOB_UNDO, which ends a drain that runs, and spares one that another command has
+ * requested. -errno: done() does not come. */
 int roll_drains_begin(struct roll_drains *d, int32_t id, enum roll_job job) must_check;

@@ -652,7 +652,8 @@ static int withdraw(struct step *s)
                 return restore_after_undo(s);
         h = step_active_drain(s, s->broker);
         had_place = slot_leave_queue(s->slot, s->broker);
-        if (!h || strcmp(h->id, s->request->ask->drain_id) != 0)
+        /* A client that joins a drain adopts its ID, so only the requester shows whose drain it is. */
+        if (!h || strcmp(h->requested_by, s->request->ask->requested_by) != 0)
                 return had_place ? step_commit(s, (struct step_reply){.kind = REPLY_DONE}) : done(s, false);
         slot_release(s->slot, h, SLOT_UNDONE);
         return STEP_WRITE_SETTLED;

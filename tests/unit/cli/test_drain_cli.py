@@ -192,6 +192,23 @@ class DrainTest(SidecarCase):
         self.assertEqual(status, 0, err)
         self.assertIn("is not responding", err)
 
+    def test_a_restart_that_is_interrupted_spares_an_operators_drain_and_its_lease(self):
+        def state():
+            return self.ask({"op": "status"})["status"]["state"]
+
+        self.set("ENDPOINTS_REFRESH", "1s")
+        self.fake(leaders=2)
+        self.sidecar()
+        self.assertEqual(self.finish(self.drain("--wait"))[0], 0)
+        earlier = self.state("PUT", leaders=5, step=0)["drain_id"]
+        turn = self.drain("--wait", "--restart", "--before-stop")
+        wait_until("it has joined", lambda: state() == "draining")
+        turn.send_signal(signal.SIGINT)
+        self.assertEqual(self.finish(turn)[0], 75)
+        wait_until("it has withdrawn", lambda: state() == "skipped")
+        self.assertEqual(self.state("PUT", requests=[])["drain_id"], earlier)
+        wait_until("a renewal", lambda: any(r["query"] == "drain_id=" + earlier for r in self.state()["requests"]))
+
     def restart_with_a_frozen_sidecar(self):
         self.fake(leaders=50, step=0)
         sidecar = self.sidecar()

@@ -248,7 +248,11 @@ static void an_undo_during_a_withdrawal_reports_its_own_result(void **state)
         (void)state;
         begin((struct kind){BY_ROLL, DEADLINE_BLOCK, true});
         feed_type(&f, DRAIN_EV_WITHDRAW);
+        assert_true(f.d.undoes_only_own);
         feed_type(&f, DRAIN_EV_UNDO);
+        /* The withdrawal's request would spare an operator's drain. */
+        assert_false(f.d.undoes_only_own);
+        assert_int_equal(f.fx.call, DRAIN_CALL_DELETE);
         assert_false(lasts(drained, MINUTE_MS));
         assert_int_equal(f.d.state, DRAIN_ABORTED);
         assert_int_equal(f.d.why, DRAIN_WHY_UNDONE);
