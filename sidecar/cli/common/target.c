@@ -161,6 +161,16 @@ const char *target_file(const struct admin_target *flags, enum target_use use)
         return access(SIDECAR_CONFIG_DEFAULT, optional ? R_OK : F_OK) == 0 ? SIDECAR_CONFIG_DEFAULT : NULL;
 }
 
+/* Whether a file is so invalid that it may be Apache Kafka's without saying so. The defaults would then lead
+ * to another listener, and its silence would hide the mistake. */
+static bool hides_kind(int error, const struct sidecar_config *file)
+{
+        if (error != -EINVAL)
+                return false;
+        return !file->filled || (file->broker_kind != BROKER_KAFKA &&
+                                 strcmp(file->bootstrap_servers, SIDECAR_BOOTSTRAP_DEFAULT) != 0);
+}
+
 static void choose_address(const struct admin_target *flags, enum target_use use,
                            const struct sidecar_config *file, struct target *t)
 {
@@ -304,7 +314,8 @@ int target_load(const char *verb, const struct admin_target *flags, enum target_
         ret->guessed = !address && !path;
         ret->named = use != TARGET_HOOK && (address || flags->config);
         /* A query of an admin listener needs at most its address from the file. */
-        if (anonymous && kind_of(ret, &file) == BROKER_STEPDOWN && (address || file_error == -EINVAL))
+        if (anonymous && kind_of(ret, &file) == BROKER_STEPDOWN &&
+            (address || (file_error == -EINVAL && !hides_kind(file_error, &file))))
                 path = NULL;
         if (check_flags(verb, flags, &file, ret) < 0 ||
             load(verb, path, kind_of(ret, &file), flags, anonymous, ret) < 0)
@@ -411,12 +422,20 @@ int target_load_brokers(const char *verb, const struct admin_target *flags, stru
                             ?: target_brokers(verb, &t.config, ret);
         } else if (enter_for_file(verb, flags, TARGET_QUERY) < 0) {
                 return -EINVAL;
-        } else if (sidecar_config_load(target_file(flags, TARGET_QUERY), NULL, &t.config, NULL) == 0 &&
-                   t.config.broker_kind == BROKER_KAFKA) {
-                r = target_brokers(verb, &t.config, ret);
-                /* That listener needs the sidecar's login, unless the user has one. */
-                if (!login && access(t.config.client_properties, R_OK) == 0)
-                        login = t.config.client_properties;
+        } else {
+                cleanup_with(freep) char *error = NULL;
+                int file_error =
+                        sidecar_config_load(target_file(flags, TARGET_QUERY), NULL, &t.config, &error);
+                bool is_kafka = t.config.broker_kind == BROKER_KAFKA;
+
+                if (hides_kind(file_error, &t.config) || (is_kafka && file_error == -EINVAL))
+                        return report(verb, error, file_error);
+                if (is_kafka && file_error == 0) {
+                        r = target_brokers(verb, &t.config, ret);
+                        /* That listener needs the sidecar's login, unless the user has one. */
+                        if (!login && access(t.config.client_properties, R_OK) == 0)
+                                login = t.config.client_properties;
+                }
         }
         return r ?: target_log_in(verb, login);
 }

@@ -69,6 +69,19 @@ class TargetTest(SidecarCase):
     def sidecar_state(self):
         return self.ask({"op": "status"})["status"]["state"]
 
+    def test_an_invalid_file_of_a_kafka_host_is_reported_instead_of_the_default_address(self):
+        self.set("ADMIN_ENDPOINTS", f"http://{CLOSED}")
+        for text, message in (
+                (f"broker.kind: kafka\nbootstrap.servers: {CLOSED}\nbroker.unit: a: b\n",
+                 r"/etc/stepdown/sidecar.yaml:3: not valid YAML: .*write lines of the form 'key: value'"),
+                (f"broker.kind: kafak\nbootstrap.servers: {CLOSED}\n", r"/etc/stepdown/sidecar.yaml:1: .*kafak")):
+            self.configure(text)
+            for command in ("cluster",), ("check", "1"), ("drains",), ("drain", "--status"), ("topics", "list"):
+                with self.subTest(text=text, command=command):
+                    status, _, err = self.tool(*command)
+                    self.assertRegex(err, message)
+                    self.assertEqual(status, 64)
+
     def test_a_ca_file_beside_kafka_is_reported_as_unused(self):
         query = "cluster", "--timeout", "1s", "--ca-file", "/dev/null"
         self.assertIn("--ca-file has no effect", self.tool(*query, "--bootstrap-server", CLOSED)[2])
