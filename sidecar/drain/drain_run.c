@@ -555,8 +555,6 @@ static struct stop_request complete_request(struct drain_run *run, const struct 
         r.keeps_disk = r.terms.intent == STOP_INTENT_RESTART && !getenv("KUBERNETES_SERVICE_HOST");
         wait_override_apply(&run->override, &r, service_waits, clock_mono_ms());
         r.cluster_stop |= repeats_shutdown;
-        if (r.terms.force == FORCE_BY_OPERATOR && !r.reason[0])
-                memcpy(r.reason, run->core.request.reason, sizeof(r.reason));
         return r;
 }
 

@@ -75,7 +75,7 @@ void stop_request_merge(struct stop_request *r, const struct stop_request *next)
         r->cluster_stop |= next->cluster_stop;
         /* A drain that an operator has requested moves the leaders, unless it only forces a waiting stop. */
         r->before_stop &= next->before_stop || next->terms.force == FORCE_BY_OPERATOR;
-        if (next->replace && next->reason[0])
+        if ((next->replace || next->terms.force == FORCE_BY_OPERATOR) && next->reason[0])
                 memcpy(r->reason, next->reason, sizeof(r->reason));
         /* Only the service's own job says whether the broker returns. */
         if (stop_is_local(next)) {

@@ -1,6 +1,7 @@
 #include "stop/wait_core.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "stop/own_exit_core.h"
 
@@ -16,10 +17,14 @@ void wait_override_apply(struct wait_override *o, struct stop_request *r, bool s
         enum override_kind earlier = wait_override_now(o, now_ms);
 
         if (stop_is_overruled(r)) {
-                *o = (struct wait_override){r->cluster_stop ? OVERRIDE_SHUTDOWN : OVERRIDE_FORCE,
-                                            now_ms + WAIT_OVERRIDE_MS};
+                *o = (struct wait_override){.kind = r->cluster_stop ? OVERRIDE_SHUTDOWN : OVERRIDE_FORCE,
+                                            .until_ms = now_ms + WAIT_OVERRIDE_MS};
+                memcpy(o->reason, r->reason, sizeof(o->reason));
         } else if (earlier == OVERRIDE_FORCE) {
                 r->terms.force = FORCE_BY_OPERATOR;
+                /* The record of a stop that does not wait must say why. */
+                if (o->reason[0])
+                        memcpy(r->reason, o->reason, sizeof(r->reason));
         }
         if (stop_is_local(r) || service_waits)
                 *o = (struct wait_override){0};

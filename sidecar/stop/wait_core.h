@@ -22,11 +22,13 @@ enum override_kind {
 struct wait_override {
         enum override_kind kind;
         int64_t until_ms;
+        char reason[DRAIN_TEXT_MAX]; /* the operator's */
 };
 
 enum override_kind wait_override_now(const struct wait_override *o, int64_t now_ms);
-/* Remembers the decision in @r, or adds a remembered --force to it. A service's stop uses it up. A shutdown
- * is not added: that would declare it again for all nodes, although it may have been called off.
+/* Remembers the decision in @r, or adds a remembered --force and its reason to it. A service's stop uses it
+ * up. A shutdown is not added: that would declare it again for all nodes, although it may have been called
+ * off.
  * @service_waits: @r joins such a stop. */
 void wait_override_apply(struct wait_override *o, struct stop_request *r, bool service_waits, int64_t now_ms);
 

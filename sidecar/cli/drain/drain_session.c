@@ -127,6 +127,9 @@ static void see(struct session *s, const struct stop_status *st)
                 return;
         s->last = *st;
         s->last.config_path = s->config->path;
+        /* The sidecar may have failed before the operator's request reached it. */
+        if (s->forced[0])
+                memcpy(s->last.reason, s->forced, sizeof(s->last.reason));
         st = &s->last;
         drain_record_change(&s->record, st, from);
         show_progress(s, st);

@@ -691,6 +691,13 @@ class DrainTest(SidecarCase):
         self.finish(hook)
         self.assertEqual((self.record()["gap"], self.record()["reason"]), ("unchecked", "a test"))
 
+    def test_the_record_of_a_stop_has_the_reason_of_an_earlier_force(self):
+        self.fake(leaders=2)
+        self.sidecar()
+        self.assertEqual(self.finish(self.drain("--wait", "--force", "--reason", "a test"))[0], 0)
+        self.finish(self.drain("--wait", env=self.exec_stop(self.main_process())))
+        self.assertEqual((self.record()["reason"], self.record()["requested_by"]), ("a test", "systemd"))
+
     def test_a_stop_with_another_hosts_configuration_waits_until_it_is_forced(self):
         self.fake(leaders=4, pid=4711, started_ms=int(time.time() * 1000) - 3600000)
         hook = self.drain("--wait", env=self.exec_stop(self.main_process()))
