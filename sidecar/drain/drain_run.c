@@ -42,7 +42,6 @@ struct drain_run {
         int64_t before_ms; /* how long it had gone on when this process took it up */
         struct wait_override override;
         struct stop_status status;
-        const char *before_force;
         char broker_message[256]; /* why the broker itself does not answer */
         struct activity activity; /* of the main process */
 
@@ -680,11 +679,6 @@ void drain_run_set_broker(struct drain_run *run, int32_t broker)
         run->assumed = false;
 }
 
-void drain_run_advise(struct drain_run *run, const char *text)
-{
-        run->before_force = text;
-}
-
 /* --- the snapshot --- */
 
 const struct stop_status *drain_run_status(struct drain_run *run)
@@ -732,7 +726,6 @@ const struct stop_status *drain_run_status(struct drain_run *run)
                 s->before_stop = false;
         s->proof = d->proof;
         drain_status_count_risk(s);
-        s->before_force = run->before_force;
         s->config_path = run->config->path;
         s->forecast = drain_phase_is_waiting(d->state) && !d->far_back
                               ? forecaster_ask(run->forecaster, FORECAST_FOR_STOP, run->broker)

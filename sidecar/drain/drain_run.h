@@ -25,8 +25,6 @@ DEFINE_FREEP(struct drain_run, drain_run_free)
 int drain_run_identify(struct drain_run *run, const struct http_identity *who) must_check;
 /* Another broker than the configured one: its own view is asked for where the cluster says it listens. */
 void drain_run_set_broker(struct drain_run *run, int32_t broker);
-/* Sets `before_force` of every status. @text must outlive the run. */
-void drain_run_advise(struct drain_run *run, const char *text);
 
 /* Begin; when a drain is active already this joins it (D1), and may give it more time or force. -ENOMEM, -EIO
  * (no random id), -EBUSY: one is being undone, and soon no more. */

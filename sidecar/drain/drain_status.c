@@ -371,7 +371,7 @@ static void add_way_out(struct line *l, const struct stop_status *s)
         static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._@+-";
         const char *path = s->config_path ?: "";
 
-        add(l, "to stop anyway: %sstepdown drain --force --reason TEXT", s->before_force ?: "");
+        add(l, "to stop anyway: stepdown drain --force --reason TEXT");
         /* The operator pastes the command into a shell. */
         if (path[0] && !path[strspn(path, plain)])
                 add(l, " --config %s", path);

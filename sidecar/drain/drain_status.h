@@ -51,10 +51,8 @@ struct stop_status {
         struct record_count unreplicated; /* Kafka: records that no successor of the broker has yet */
         enum wait_exit exit;              /* by which the drain has ended */
         struct reason closed_exit;        /* why it waits despite the evidence for one; usually empty */
-        const char *before_force; /* what must precede the --force that a line advises, or NULL; not in the
-                                     JSON */
-        const char *config_path;  /* for commands that a line advises; not in the JSON. NULL or empty: the
-                                     default */
+        const char *config_path; /* for commands that a line advises; not in the JSON. NULL or empty: the
+                                    default */
 };
 
 /* Keeps what a driver has reported, unless the state machine does. @details may be NULL without a response.

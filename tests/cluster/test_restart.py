@@ -23,12 +23,15 @@ class Restart(DrainCase):
         self.addCleanup(self.cluster.client, "topics", "delete", topic, "--bootstrap", self.cluster.bootstrap)
         self.cluster.wait_in_sync()
 
-    def begin(self, broker, *args, fails=False, record="last-stop.json"):
+    def begin(self, broker, *args, fails=False, record="last-stop.json", hook=False):
         folder = self.cluster[broker].dir
         systemctl = folder / "bin" / "systemctl"
         systemctl.parent.mkdir(exist_ok=True)
         command = "false" if fails else f'{c.SUPPORT}/service --dir {self.cluster.dir} "$1" {broker}'
-        systemctl.write_text(f"#!/bin/sh\nexec {command}\n")
+        exec_stop = (f"SERVICE_RESULT=success MAINPID={self.cluster[broker].pid()} "
+                     f"{self.cluster.build}/sidecar/cli/stepdown drain --wait --restart --config {folder}/sidecar.yaml "
+                     f"--result-file {folder}/hook.json")
+        systemctl.write_text(f'#!/bin/sh\n[ "$1" = restart ] && {exec_stop if hook else ":"}\nexec {command}\n')
         systemctl.chmod(0o755)
         process = self.enterContext(subprocess.Popen(
             [self.cluster.build / "sidecar/cli/stepdown", "restart", "--config", folder / "sidecar.yaml", *args],
@@ -61,6 +64,21 @@ class Restart(DrainCase):
         waiting.send_signal(signal.SIGINT)
         self.assert_exits(waiting, 75)
         self.assertEqual((self.cluster[1].pid(), self.drain_status(1)["state"]), (before, "none"))
+
+    def test_force_ends_the_wait_of_a_restart_and_of_its_hook(self):
+        folder, before = self.cluster[1].dir, self.cluster[1].pid()
+        self.cluster[3].stop()
+        self.addCleanup(lambda: self.cluster[3].running() or self.cluster[3].start())
+        waiting = self.begin(1, hook=True, record="hook.json")
+        self.assertTrue(any("Waiting" in line for line in waiting.stdout))
+        drain = ("drain", "--config", folder / "sidecar.yaml")
+        self.assertIn("to stop anyway", self.cluster.client(*drain, "--status").stdout)
+        forced = self.cluster.client(*drain, "--force", "--reason", "a test")
+        self.assertEqual(forced.stdout, "The waiting stop is forced.\n")
+        c.wait_for("the broker restarts", lambda: self.cluster[1].running() and self.cluster[1].pid() != before)
+        self.cluster[3].start()
+        self.assertIn("forced: a test", self.assert_exits(waiting, 80))
+        self.assertEqual(json.loads((folder / "hook.json").read_text())["reason"], "a test")
 
     def test_a_failing_systemctl_is_no_unprotected_stop(self):
         before = self.cluster[1].pid()

@@ -43,25 +43,63 @@ class Restart(StockKafkaCase):
         for later, earlier in zip(history, history[1:], strict=False):
             self.assertGreaterEqual(later["started_ms"], earlier["ended_ms"])
 
-    def test_stepdown_restart_leaves_the_leaders_to_sigterm(self):
-        """An election drops the acks=1 records that the successor lacks, so only Kafka's own shutdown moves leaders."""
-        self.cluster.use_sidecars()
-        self.settle()
-        node, orders = self.cluster[1], self.cluster.orders()
-        leaders, systemctl = self.leaders(node), node.dir / "bin" / "systemctl"
-        systemctl.parent.mkdir()
-        systemctl.write_text(f"#!/bin/sh\ncd {node.dir}; touch signalled; until [ -e started ]; do sleep 0.1; done\n")
+    def begin_restart(self, node, script="touch signalled; until [ -e started ]; do sleep 0.1; done"):
+        """`stepdown restart` with a systemctl that lets the test restart the unit."""
+        systemctl = node.dir / "bin" / "systemctl"
+        systemctl.parent.mkdir(exist_ok=True)
+        for name in "signalled", "started":
+            (node.dir / name).unlink(missing_ok=True)
+        systemctl.write_text(f"#!/bin/sh\ncd {node.dir}; {script}\n")
         systemctl.chmod(0o755)
         self.addCleanup((node.dir / "started").touch)
         command = subprocess.Popen(
             node.cli("restart"), env=os.environ | {"PATH": f"{systemctl.parent}:{os.environ['PATH']}"},
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self.addCleanup(command.kill)
+        return command
+
+    def finish_restart(self, node, command, leaders, orders):
+        """Returns the stop record. An election drops the acks=1 records that the successor lacks, so only Kafka's own
+        shutdown may move leaders."""
         c.wait_for("the unit is restarted", lambda: (node.dir / "signalled").exists() or command.poll() is not None)
         self.assertIsNone(command.poll())
         self.assertGreater(leaders, 0)
         self.assertEqual((self.leaders(node), self.cluster.orders()), (leaders, orders))
-        self.assertEqual(node.restart_unit()["verdict"], "cleared")
+        record = node.restart_unit()
         (node.dir / "started").touch()
+        return record
+
+    def test_stepdown_restart_leaves_the_leaders_to_sigterm(self):
+        self.cluster.use_sidecars()
+        self.settle()
+        node = self.cluster[1]
+        before = self.leaders(node), self.cluster.orders()
+        command = self.begin_restart(node)
+        self.assertEqual(self.finish_restart(node, command, *before)["verdict"], "cleared")
         output = command.communicate(timeout=300)[0]
         self.assertEqual(command.returncode, 0, output)
+
+    def test_stepdown_restart_that_is_forced_leaves_the_leaders_to_sigterm(self):
+        self.cluster.use_sidecars()
+        self.settle()
+        node = self.cluster[1]
+        before = self.leaders(node), self.cluster.orders()
+        self.succeed(self.cluster[2].stepdown("drain", "--wait", "--restart", "--before-stop"))
+        self.addCleanup(self.cluster[2].stepdown, "drain", "--undo")
+        command = self.begin_restart(node)
+        self.assertTrue(any("Waiting" in line for line in command.stdout))
+        self.succeed(node.stepdown("drain", "--force", "--reason", "a test"))
+        record = self.finish_restart(node, command, *before)
+        self.assertEqual((record["verdict"], record["reason"]), ("cleared", "a test"))
+        self.assertIn("forced: a test", command.communicate(timeout=300)[0])
+
+    def test_stepdown_restart_that_fails_spares_an_operators_drain(self):
+        self.cluster.use_sidecars()
+        self.settle()
+        node = self.cluster[1]
+        self.succeed(node.stepdown("drain", "--wait"))
+        self.addCleanup(node.stepdown, "drain", "--undo")
+        earlier = node.status()["drain_id"]
+        command = self.begin_restart(node, "exit 1")
+        output = command.communicate(timeout=300)[0]
+        self.assertEqual((command.returncode, node.status()["drain_id"]), (1, earlier), output)

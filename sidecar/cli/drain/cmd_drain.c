@@ -14,7 +14,7 @@
 #include "cli/common/admin_ask.h"
 #include "cli/common/kafka_user.h"
 #include "cli/drain/drain_session.h"
-#include "cli/drain/force_line.h"
+#include "cli/common/force_line.h"
 #include "cli/drain/restart_report.h"
 #include "cli/common/hook_dry_run.h"
 #include "cli/common/json_out.h"
@@ -36,6 +36,7 @@ struct options {
         const char *socket, *reason, *result_file;
         struct admin_target target;
         const char *line_key; /* see force_line.h */
+        bool is_this_hosts;   /* the options name no other broker or cluster */
         const char *hint;     /* follows "no response" */
         bool needs_broker;    /* unless the sidecar knows it */
         struct stop_subject subject;
@@ -259,6 +260,7 @@ static int do_status(const struct options *o, const struct sidecar_config *confi
         int r;
 
         fill_session(o, config, &session);
+        session.line_key = o->is_this_hosts ? o->line_key : NULL;
         r = drain_session_status(&session, config, st);
         if (r < 0)
                 return cli_fail(CLI_UNAVAILABLE, "drain", "no response: %s%s",
@@ -466,28 +468,31 @@ static int open_target(const char *verb, const struct options *o, struct target 
         return r;
 }
 
-/* Guessed settings must not make an operator's command act on another broker, so only a sidecar may serve it.
- */
+/* Guessed settings must not make an operator's command act on another broker, so only a sidecar or the stop
+ * itself may serve it. */
 static bool can_use_salvage(const struct options *o, const struct sidecar_config *config)
 {
-        cleanup_with(closep) int fd = json_connect(o->socket ?: config->control_socket);
+        cleanup_with(closep) int fd = o->force ? json_connect(o->socket ?: config->control_socket) : -1;
 
         /* Unless a stop waits, the invalid configuration is what the operator needs to know. */
-        return fd >= 0 && (o->force || force_line_is_open(o->line_key));
+        return o->force ? fd >= 0 : force_line_is_open(o->line_key);
 }
 
-/* Returns whether nothing is left to do, because only the hook could be reached. */
-static bool force_hook(const struct options *o, const struct target *t)
+/* Returns whether nothing is left to do, because the stop that waits needs no sidecar. */
+static bool force_waiting_stop(const struct options *o, const struct target *t)
 {
-        bool is_this_hosts =
-                !t->endpoints && !t->bootstrap && (o->broker < 0 || o->broker == t->config.broker_id);
         enum force_result result;
 
-        if (!o->force || o->undo || is_hook(o) || !is_this_hosts)
+        if (!o->force || o->undo || is_hook(o) || !o->is_this_hosts)
                 return false;
         result = force_line_send(o->line_key, o->reason);
-        /* Those two options ask for the drain's own result. */
-        if (result != FORCE_REACHES_LONE_HOOK || ((o->wait || o->json) && !t->config.is_salvaged))
+        if (result == FORCE_FINDS_NO_STOP || result == FORCE_REACHES_HOOK)
+                return false;
+        /* Those two options ask for the drain's own result. Beside Kafka, a second drain would hold
+         * elections.
+         */
+        if (result == FORCE_REACHES_LONE_HOOK && (o->wait || o->json) && !t->config.is_salvaged &&
+            t->config.broker_kind != BROKER_KAFKA)
                 return false;
         if (o->json)
                 json_out_print(json_pack("{s:b}", "forced", 1));
@@ -546,7 +551,8 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         if (open_target(self->name, &o, &t) < 0)
                 return CLI_USAGE;
         o.line_key = force_line_key(target_file(&o.target, TARGET_HOOK), &t.config);
-        if (force_hook(&o, &t))
+        o.is_this_hosts = !t.endpoints && !t.bootstrap && (o.broker < 0 || o.broker == t.config.broker_id);
+        if (force_waiting_stop(&o, &t))
                 return CLI_OK;
         if (t.config.is_salvaged && !is_hook(&o) && !can_use_salvage(&o, &t.config))
                 return CLI_USAGE;

@@ -16,7 +16,7 @@
 #include "base/slog.h"
 #include "cli/common/terminal.h"
 #include "cli/drain/caller.h"
-#include "cli/drain/force_line.h"
+#include "cli/common/force_line.h"
 #include "cli/drain/pod_fate.h"
 #include "drain/drain_record.h"
 #include "drain/drain_run.h"
@@ -357,6 +357,22 @@ static bool on_force(const char *reason, void *userdata)
         return true;
 }
 
+static const struct stop_status *on_status(void *userdata)
+{
+        const struct session *s = userdata;
+
+        return s->run ? drain_run_status(s->run) : &s->last;
+}
+
+static const struct force_line_ops line_ops = {on_force, on_status};
+
+/* Whether the `stepdown restart` that has begun this stop has been forced since the last call. */
+static bool takes_force(struct session *s)
+{
+        return s->o->line_key && stop_is_local(&s->request) && !s->forced[0] &&
+               force_line_take(s->o->line_key, s->forced);
+}
+
 /* --- timers, signals, the main process --- */
 
 static int on_tick(struct loop *l, void *userdata)
@@ -491,7 +507,7 @@ static int on_review(struct loop *l, void *userdata)
 
         (void)l;
         loop_timer_arm(s->review, REVIEW_MS, 0);
-        if (config_has_changed(s) || has_new_job) {
+        if (config_has_changed(s) || has_new_job || takes_force(s)) {
                 renew_terms(s);
                 return 0;
         }
@@ -633,7 +649,8 @@ static int wait_for_verdict(struct session *s)
                 loop_timer_arm(s->review, REVIEW_MS, 0);
         arm_watchdog(s);
         if (s->o->line_key) /* without the line, --force still works through the sidecar or the controller */
-                (void)!force_line_open(s->loop, s->o->line_key, on_force, s, &s->line);
+                (void)!force_line_open(s->loop, FORCE_LINE_HOOK, s->o->line_key, &line_ops, s, &s->line);
+        (void)takes_force(s); /* the first request includes it */
         r = ask_sidecar(s, s->o->undo ? "undo" : "drain");
         s->sidecar_may_return = r < 0;
         if (r < 0)
@@ -785,8 +802,19 @@ int drain_session_status(const struct drain_session_options *o, const struct sid
         r = status_by_sidecar(s);
         known = r == 0;
         *ret = s->last;
-        /* How the sidecar's last drain ended is not how things stand now: the controller knows. */
-        if (!known || !drain_phase_is_active(s->last.state)) {
+        /* A hook without a sidecar, or a restart, runs its drain itself, and only it knows why that waits. */
+        if (!drain_phase_is_active(ret->state) && o->line_key &&
+            force_line_status(o->line_key, &s->last) == 0) {
+                known = true;
+                *ret = s->last;
+        }
+        /* Guessed settings could lead to another broker. */
+        if (!known && config->is_salvaged) {
+                text_copy(ret->message, sizeof(ret->message),
+                          "a stop waits, but reports its status only to root and its own user");
+                r = -EHOSTUNREACH;
+        } else if (!known || !drain_phase_is_active(ret->state)) {
+                /* How the sidecar's last drain ended is not how things stand now: the controller knows. */
                 r = status_by_controller(s);
                 if (r == 0 || !known)
                         *ret = s->last;

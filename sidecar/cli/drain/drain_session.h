@@ -21,7 +21,7 @@ struct drain_session_options {
         bool force, cluster_stop;
         bool restart;            /* the caller has said that the broker starts again */
         const char *config_path; /* a service's stop follows the changes of this file; may be NULL */
-        const char *line_key;    /* of a hook that --force can reach directly; may be NULL */
+        const char *line_key;    /* of a hook, or of the stop whose status is wanted; may be NULL */
         bool undo;               /* undo instead of drain */
         bool wait;               /* else: leave as soon as the drain is accepted or has to wait */
         bool live;               /* a progress line on the terminal */
@@ -32,7 +32,7 @@ struct drain_session_options {
  * drain, so an unfinished one continues. */
 int drain_session_run(const struct drain_session_options *o, const struct sidecar_config *config,
                       struct stop_status *ret, bool *ret_by_sidecar) must_check;
-/* Ask how the drain stands and leave: the sidecar first, then the controller. -EHOSTUNREACH and a message
- * when nobody answers. */
+/* Ask how the drain stands and leave: the sidecar first, then a stop that waits on this host, then the
+ * controller. -EHOSTUNREACH and a message when nobody answers. */
 int drain_session_status(const struct drain_session_options *o, const struct sidecar_config *config,
                          struct stop_status *ret) must_check;

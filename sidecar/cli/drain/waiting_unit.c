@@ -7,7 +7,7 @@
 #include "base/json_get.h"
 #include "base/text.h"
 #include "cli/common/verbs.h"
-#include "cli/drain/force_line.h"
+#include "cli/common/force_line.h"
 #include "io/json_lines.h"
 
 #define TIMEOUT_MS 3500

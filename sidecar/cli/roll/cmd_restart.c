@@ -8,6 +8,7 @@
 #include "base/json_get.h"
 #include "base/slog.h"
 #include "cli/common/verbs.h"
+#include "cli/common/force_line.h"
 #include "cli/roll/roll_deputy.h"
 #include "cli/roll/roll_plan.h"
 #include "cli/roll/roll_run.h"
@@ -148,6 +149,7 @@ static int restart(struct roll_options o, const struct sidecar_config *config, s
         (void)snprintf(host, sizeof(host), "%" PRId32 " " THIS_HOST, local.id);
         o.hosts = "the local broker";
         o.hosts_text = host;
+        o.line_key = force_line_key(target_file(&o.target, TARGET_HOOK), config);
         o.record_file = config->result_file;
         r = roll_plan(&o, config, record);
         if (r != CLI_OK)

@@ -134,6 +134,21 @@ void roll_end(struct roll *r, enum roll_trouble why, int32_t who, int64_t now_ms
         r->trouble_ms = now_ms;
 }
 
+const struct roll_broker *roll_find_forceable(const struct roll *r)
+{
+        assert(r->params.takes_turn);
+        for (const struct roll_broker *b = r->brokers; r->state == ROLL_GOING && b < r->brokers + r->n; b++)
+                if (b->ours && b->phase <= ROLL_RESTARTING)
+                        return b;
+        return NULL;
+}
+
+void roll_force(struct roll *r)
+{
+        assert(roll_find_forceable(r) && !r->params.split);
+        r->is_forced = true;
+}
+
 /* --- what was seen --- */
 
 static void take_in(struct roll *r, const struct roll_look *look, int64_t now_ms)
@@ -431,6 +446,12 @@ static void restarted_by_hand(struct roll *r, struct roll_broker *b, int64_t now
 
 static bool advance(struct roll *r, struct roll_broker *b, int64_t now_ms, struct roll_order *ret)
 {
+        /* The unit's hook does what a forced stop still can. A new process is not the one that was meant. */
+        if (r->is_forced && r->state == ROLL_GOING && b->phase == ROLL_DRAINING && !is_renewed(b, false)) {
+                b->drained = true;
+                enter(b, ROLL_RESTARTING, now_ms);
+                return order(b, ROLL_JOB_RESTART, ret);
+        }
         if (b->job == ROLL_JOB_DRAIN && has_shifted(r, now_ms))
                 return order(b, ROLL_JOB_UNDO, ret);
         if (b->job != ROLL_JOB_NONE || b->given_up || now_ms < b->retry_at_ms)

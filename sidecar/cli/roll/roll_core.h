@@ -6,7 +6,8 @@
  *
  * What holds at all times (roll_check() asserts it):
  *   - a registered broker is stopped only after its drain ended with "drained", and only while nothing else
- *     is wrong. Any other cannot be drained, but is stopped too, because its process may still run;
+ *     is wrong, unless an operator forces it. Any other cannot be drained, but is stopped too, because its
+ *     process may still run;
  *   - at most max_away brokers are between their drain and being in sync again, and one at most drains;
  *   - the active controller comes last; whoever was down when the roll began comes first, and
  *     then a broker that has stepped down.
@@ -166,6 +167,7 @@ struct roll {
         int64_t calm_ms;           /* since when nothing has been wrong and nobody under way */
         int32_t baseline;          /* partitions under-replicated when it began, with params.degraded */
         int32_t inherited;         /* brokers under way when it was taken up: max_away may be less by now */
+        bool is_forced;            /* see roll_force(); not kept on disk */
         bool probed;               /* the probe has passed since the last restart */
         int64_t probe_since_ms;    /* since when the roll awaits it */
         bool settle_known;         /* a holder of the slot has returned, and has shown settle_ms */
@@ -198,6 +200,10 @@ void roll_on_result(struct roll *r, int32_t id, enum roll_job job, enum roll_res
 void roll_on_slot_taken(struct roll *r, int32_t id);
 /* The catch-up of broker @id, for which the roll waits. A backlog that is smaller than ever is progress. */
 void roll_on_backlog(struct roll *r, int32_t id, const struct catch_up_forecast *f, int64_t now_ms);
+/* With params.takes_turn: the broker whose stop is not over yet, unless the roll is ending; or NULL. */
+const struct roll_broker *roll_find_forceable(const struct roll *r);
+/* An operator has forced that stop. ROLL_JOB_RESTART then replaces its drain, which the shell abandons. */
+void roll_force(struct roll *r);
 /* End it: by the operator, or for what a back end has seen. */
 void roll_end(struct roll *r, enum roll_trouble why, int32_t who, int64_t now_ms);
 /* With a probe, the first stop, each stop after a restart, and the end of the roll wait until it passes. */

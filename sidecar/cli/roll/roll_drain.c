@@ -228,9 +228,6 @@ static int begin(struct roll_drains *d, struct work *w)
         if (r < 0)
                 return r;
         drain_run_set_broker(w->run, w->id);
-        /* --force does not reach this process. Beside Kafka, a drain of its own would hold elections. */
-        if (d->options->is_local && d->config->broker_kind == BROKER_KAFKA)
-                drain_run_advise(w->run, "interrupt this command, begin systemctl restart, and then run ");
         if (w->job == ROLL_JOB_UNDO) {
                 undo(w);
                 return 0;
@@ -261,6 +258,18 @@ int roll_drains_begin(struct roll_drains *d, int32_t id, enum roll_job job)
         if (r == 0)
                 w = NULL;
         return r;
+}
+
+void roll_drains_abandon(struct roll_drains *d, int32_t id)
+{
+        (void)work_free(find(d, id));
+}
+
+const struct stop_status *roll_drains_status(struct roll_drains *d, int32_t id)
+{
+        const struct work *w = find(d, id);
+
+        return w ? drain_run_status(w->run) : NULL;
 }
 
 int roll_drains_new(struct loop *loop, const struct sidecar_config *config,

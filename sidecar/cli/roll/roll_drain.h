@@ -28,3 +28,7 @@ DEFINE_FREEP(struct roll_drains, roll_drains_free)
 /* ROLL_JOB_DRAIN, or ROLL_JOB_UNDO, which ends a drain that runs, and spares one that another command has
  * requested. -errno: done() does not come. */
 int roll_drains_begin(struct roll_drains *d, int32_t id, enum roll_job job) must_check;
+/* Stops watching a drain that still runs, without an undo and without done(). */
+void roll_drains_abandon(struct roll_drains *d, int32_t id);
+/* Of the drain or undo that runs, or NULL. Valid until the next call. */
+const struct stop_status *roll_drains_status(struct roll_drains *d, int32_t id);

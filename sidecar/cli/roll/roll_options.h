@@ -15,7 +15,8 @@ struct roll_options {
         int32_t max_unavailable;
         int64_t deadline_ms, return_ms, heal_ms, pause_ms, command_ms;
         bool refuse_rf1, degraded;
-        bool is_local; /* `stepdown restart` */
+        bool is_local;        /* `stepdown restart` */
+        const char *line_key; /* of that command; see force_line.h */
         /* what is measured */
         bool probe, no_probe;
         const char *probe_topic, *probe_groups;

@@ -20,6 +20,7 @@
 #include "cli/roll/roll_deputy.h"
 #include "cli/roll/roll_drain.h"
 #include "cli/roll/roll_failover_core.h"
+#include "cli/roll/roll_force.h"
 #include "cli/roll/roll_probe.h"
 #include "cli/roll/roll_watch.h"
 #include "cli/roll/wait_news_core.h"
@@ -42,6 +43,7 @@ struct run {
         enum forecast_phase told_forecast;
         int64_t told_forecast_ms;
         struct roll_drains *drains;
+        struct roll_force *force; /* NULL unless it is `stepdown restart` */
         struct roll_backend *backend;
         struct roll_probe *probe; /* NULL without --probe */
         bool looking, stale;      /* a look is under way; it was begun before something ended */
@@ -174,6 +176,8 @@ static const char *phase_text(const struct run *run, const struct roll_broker *b
                 return "is back in service";
         if (b->phase == ROLL_DRAINING && run->record->roll.state == ROLL_ENDING)
                 return "was not stopped; returning it to service";
+        if (run->record->roll.is_forced && b->phase == ROLL_RESTARTING)
+                return "restarting";
         if (b->undrainable && (b->phase == ROLL_RESTARTING || b->phase == ROLL_STOPPING))
                 return b->phase == ROLL_STOPPING ? "not registered; stopping without a drain"
                                                  : "not registered; restarting without a drain";
@@ -375,6 +379,7 @@ static int perform(struct run *run, const struct roll_order *o)
         case ROLL_JOB_UNDO:
                 return roll_drains_begin(run->drains, o->id, o->job);
         default:
+                roll_drains_abandon(run->drains, o->id);
                 return run->backend->ops->begin(run->backend, o->id, o->job);
         }
 }
@@ -423,6 +428,8 @@ static void on_look(const struct roll_look *seen, void *userdata)
                 obey(run, &o);
         }
         tell_changes(run);
+        if (run->force)
+                roll_force_update(run->force);
         if (roll_is_over(roll)) {
                 loop_stop(run->loop);
                 return;
@@ -584,6 +591,9 @@ static int set_up(struct run *run)
         if (r == 0)
                 r = roll_drains_new(run->loop, s->config, s->options, s->record, &run->events, on_drain,
                                     &run->drains);
+        if (r == 0 && s->options->is_local)
+                r = roll_force_new(run->loop, s->options->line_key, &s->record->roll, run->drains,
+                                   &run->events, &run->force);
         if (r == 0)
                 r = (s->options->statefulset ? roll_pods_new : roll_hosts_new)(
                         run->loop, s->options, s->record, &run->events, &run->backend);
@@ -597,6 +607,7 @@ static void done(struct run *run)
         if (run->backend)
                 run->backend = run->backend->ops->free(run->backend);
         (void)roll_probe_free(run->probe);
+        (void)roll_force_free(run->force);
         (void)roll_drains_free(run->drains);
         (void)forecaster_free(run->forecaster);
         (void)roll_watch_free(run->watch);

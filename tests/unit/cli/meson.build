@@ -9,7 +9,7 @@ foreach name, pattern : {'drain': '*.test_[a-c]*', 'drain-rest': '*.test_[!a-c]*
         env: test_support, suite: ['unit', 'slow'], priority: 2, timeout: 180)
 endforeach
 
-foreach name : ['balance_core', 'decommission_core', 'deputy', 'json_file', 'options', 'placement', 'pod_plan_core', 'probe_core', 'protect', 'recover_core', 'roll_command', 'roll_core', 'roll_failover_core', 'roll_parse', 'roll_reassignment', 'source_core', 'state_log', 'wait_news_core']
+foreach name : ['balance_core', 'decommission_core', 'deputy', 'json_file', 'options', 'placement', 'pod_plan_core', 'probe_core', 'protect', 'recover_core', 'roll_command', 'roll_core', 'roll_failover_core', 'roll_force', 'roll_parse', 'roll_reassignment', 'source_core', 'state_log', 'wait_news_core']
     exe = executable('test_cli_' + name, 'test_' + name + '.c', dependencies: [cli_dep, cmocka_dep])
     test('cli/' + name, exe, suite: 'unit', protocol: 'exitcode')
 endforeach

@@ -678,7 +678,7 @@ class DrainTest(SidecarCase):
         record = self.record()
         self.assertEqual((record["verdict"], record["unprotected"], record["exit_status"]), ("drained", None, "0"))
 
-    def test_force_reaches_a_hook_without_a_valid_file_a_sidecar_or_a_controller(self):
+    def test_status_and_force_reach_a_hook_without_a_valid_file_a_sidecar_or_a_controller(self):
         self.fake(servers=[{"role": "closed"}])
         path = self.dir + "/broken.yaml"
         with open(path, "w", encoding="utf-8") as f:
@@ -687,6 +687,10 @@ class DrainTest(SidecarCase):
         self.assertEqual(self.finish(self.drain(*force))[0], 64)  # no stop waits
         hook = self.drain("--wait", "--config", path, env=self.exec_stop(self.main_process()))
         wait_until("it blocks", lambda: any("deadline.policy is block" in s for s in self.notify.with_prefix("STATUS=")))
+        status, out, err = self.finish(self.drain("--config", path, "--status"))
+        self.assertEqual(status, 0, err)
+        self.assertIn("deadline.policy is block", out)
+        self.assertIn("broken.yaml:3: not valid YAML", err)
         self.assertEqual(self.finish(self.drain(*force))[:2], (0, "The waiting stop is forced.\n"))
         self.finish(hook)
         self.assertEqual((self.record()["gap"], self.record()["reason"]), ("unchecked", "a test"))
