@@ -231,12 +231,13 @@ bool control_has_subscribers(const struct control_server *s)
         return false;
 }
 
-void control_publish(struct control_server *s, const json_t *line)
+void control_publish(struct control_server *s, const json_t *line, bool is_progress)
 {
         list_for_each (it, &s->peers) {
                 struct control_peer *p = list_entry(it, struct control_peer, node);
 
-                if (p->subscribed)
+                /* A client that stalls must not be dropped: its restart would count as withdrawn. */
+                if (p->subscribed && !(is_progress && json_conn_is_behind(p->conn)))
                         send_to(p, line);
         }
 }

@@ -25,4 +25,5 @@ DEFINE_FREEP(struct control_server, control_server_free)
 void control_reply(struct control_peer *p, json_t *line); /* takes the reference over; NULL: out of memory */
 bool control_has_subscribers(const struct control_server *s);
 void control_subscribe(struct control_peer *p); /* gets what is published from now on */
-void control_publish(struct control_server *s, const json_t *line);
+/* @is_progress: the next line supersedes it, so a peer that has yet to read earlier ones does not get it. */
+void control_publish(struct control_server *s, const json_t *line, bool is_progress);

@@ -139,12 +139,12 @@ static json_t *status_line(const struct stop_status *st)
         return status ? json_pack("{s:b, s:o}", "ok", 1, "status", status) : NULL;
 }
 
-static void publish(struct sidecar *s, const struct stop_status *st)
+static void publish(struct sidecar *s, const struct stop_status *st, enum drain_phase from)
 {
         json_t *line = status_line(st);
 
         if (line)
-                control_publish(s->control, line);
+                control_publish(s->control, line, st->state == from);
         json_decref(line);
 }
 
@@ -203,7 +203,7 @@ static void on_change(struct drain_run *run, enum drain_phase from, void *userda
         if (drain_phase_is_active(st->state))
                 drain_hold_end(&s->hold);
         if (st->state != from || drain_phase_is_active(st->state))
-                publish(s, st);
+                publish(s, st, from);
         if (st->state != from)
                 tell_systemd(s, st);
         /* The metric must not say "protected" until the next regular examination. */
@@ -231,7 +231,7 @@ static int on_heartbeat(struct loop *l, void *userdata)
                 drain_metrics_note(st, st->state);
                 if (s->events)
                         k8s_events_change(s->events, st, st->state);
-                publish(s, st);
+                publish(s, st, st->state);
                 tell_systemd(s, st);
         }
         return 0;

@@ -186,6 +186,11 @@ int json_conn_send(struct json_conn *c, const json_t *o)
         return r == -EMSGSIZE ? -ENOBUFS : r;
 }
 
+bool json_conn_is_behind(const struct json_conn *c)
+{
+        return c->out.len > 0;
+}
+
 void json_conn_finish(struct json_conn *c)
 {
         c->finishing = true;

@@ -26,6 +26,8 @@ DEFINE_FREEP(struct json_conn, json_conn_free)
 
 /* Send @o (borrowed). -ENOBUFS: the peer does not read; -ENOMEM; -errno. The connection is of no use then. */
 int json_conn_send(struct json_conn *c, const json_t *o) must_check;
+/* Whether the socket has not yet taken all that was sent. */
+bool json_conn_is_behind(const struct json_conn *c);
 /* Stop reading; on_end comes once what was sent has left. */
 void json_conn_finish(struct json_conn *c);
 /* A non-blocking connection to a Unix socket, or -errno. An empty @path gives -ENOENT. */

@@ -9,6 +9,7 @@ import json
 import os
 import re
 import signal
+import socket
 import struct
 import subprocess
 import sys
@@ -191,6 +192,19 @@ class DrainTest(SidecarCase):
         status, _, err = self.finish(client)
         self.assertEqual(status, 0, err)
         self.assertIn("is not responding", err)
+
+    def test_the_sidecar_keeps_a_client_that_stalls_during_many_polls(self):
+        self.fake(leaders=100, step=0)
+        self.sidecar()
+        client = self.enterContext(socket.socket(socket.AF_UNIX))
+        client.settimeout(60)
+        client.connect(self.dir + "/ctl.sock")
+        client.sendall(b'{"op": "drain", "subscribe": true}\n')
+        # Each response makes a status of 7 KiB, and the socket and the sidecar hold 100 of them.
+        wait_until("many polls", lambda: len(self.state()["requests"]) > 300)
+        self.state("PUT", step=100)
+        lines = self.enterContext(client.makefile())
+        self.assertTrue(any(line.endswith("\n") and json.loads(line)["status"]["verdict"] for line in lines))
 
     def test_a_restart_that_is_interrupted_spares_an_operators_drain_and_its_lease(self):
         def state():

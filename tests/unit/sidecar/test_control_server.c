@@ -177,7 +177,7 @@ static void a_subscriber_that_never_reads_costs_only_itself(void **state)
         put(lazy, "{\"op\":\"a\",\"subscribe\":true}\n");
         work(&f);
         for (int i = 0; i < 40; i++)
-                control_publish(f.server, line);
+                control_publish(f.server, line, false);
         work(&f);
         put(good, "{\"op\":\"b\"}\n");
         work(&f);
