@@ -36,6 +36,12 @@ static inline bool stop_deadline_forces(enum at_limit at_limit)
         return at_limit == LIMIT_STOPS || at_limit == LIMIT_REPORTS;
 }
 
+/* Whether progress or a wait for safety starts the deadline again. */
+static inline bool stop_deadline_moves(const struct stop_terms *t)
+{
+        return t->at_limit == LIMIT_NONE || t->progress_extends;
+}
+
 /* Whether the wait can outlast any deadline. */
 static inline bool stop_terms_are_open(const struct stop_terms *t)
 {

@@ -718,8 +718,7 @@ const struct stop_status *drain_run_status(struct drain_run *run)
         s->terms.at_limit = stop_limit_of(&d->request);
         s->is_held = drain_is_blocked(d) && (d->state != DRAIN_REQUESTING || d->failures > 0);
         s->blocked_ms = s->is_held ? now_ms - d->progress_ms : 0;
-        /* A hook that blocks requests another drain instead. */
-        if (d->state == DRAIN_ABORTED && d->request.terms.at_limit == LIMIT_NONE)
+        if (d->state == DRAIN_ABORTED && stop_outlasts_undo(&d->request))
                 s->before_stop = false;
         if (stop_may_withdraw(&d->request) && drain_phase_is_ended(d->state) &&
             drain_phase_exit_status(d->state) != 0)

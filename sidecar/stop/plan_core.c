@@ -204,6 +204,12 @@ bool stop_is_inevitable(const struct stop_request *r)
         return r->before_stop && (stop_is_local(r) || r->terms.at_limit == LIMIT_NONE);
 }
 
+bool stop_outlasts_undo(const struct stop_request *r)
+{
+        /* systemd cannot cancel a stop, so the end of the hook would let an unsafe one through. */
+        return stop_is_local(r) && r->terms.at_limit == LIMIT_NONE;
+}
+
 bool stop_is_overruled(const struct stop_request *r)
 {
         return r->terms.force == FORCE_BY_OPERATOR || r->cluster_stop;
@@ -213,9 +219,7 @@ bool stop_is_overruled(const struct stop_request *r)
 
 int64_t stop_plan_left_ms(const struct stop_terms *t, int64_t elapsed_ms)
 {
-        bool starts_again = t->progress_extends || t->at_limit == LIMIT_NONE;
-
-        return starts_again ? t->deadline_ms : MAX(t->deadline_ms - elapsed_ms, INT64_C(1));
+        return stop_deadline_moves(t) ? t->deadline_ms : MAX(t->deadline_ms - elapsed_ms, INT64_C(1));
 }
 
 static int64_t longest_ms(const struct stop_terms *t)

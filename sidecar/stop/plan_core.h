@@ -75,6 +75,8 @@ bool stop_is_local(const struct stop_request *r);
 bool stop_is_unattended(const struct stop_request *r);
 /* Whether no caller can refrain from the stop: it waits, or it goes ahead. */
 bool stop_is_inevitable(const struct stop_request *r);
+/* Whether the caller requests another drain when its drain is undone, instead of giving its verdict. */
+bool stop_outlasts_undo(const struct stop_request *r);
 /* Whether an operator has forced the stop, or declared a cluster shutdown. */
 bool stop_is_overruled(const struct stop_request *r);
 

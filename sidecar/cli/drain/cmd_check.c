@@ -77,7 +77,7 @@ static int load_budget(const struct cli_verb *self, struct options *o)
         terms = stop_plan(getenv("KUBERNETES_SERVICE_HOST") ? BY_POD_HOOK : BY_SERVICE,
                           &(struct stop_options){.deadline_ms = o->deadline_ms}, &t.config.limits)
                         .terms;
-        o->outlasts_deadline = terms.at_limit == LIMIT_NONE || terms.progress_extends;
+        o->outlasts_deadline = stop_deadline_moves(&terms);
         o->deadline_ms = terms.deadline_ms;
         return 0;
 }

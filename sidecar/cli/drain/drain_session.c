@@ -135,9 +135,7 @@ static void see(struct session *s, const struct stop_status *st)
         show_progress(s, st);
         if (stop_is_local(&s->request) && st->state != from)
                 notify_stop(s);
-        /* systemd cannot cancel a stop, so the end of the hook would let an unsafe one through. */
-        s->starts_again = st->state == DRAIN_ABORTED && s->request.terms.at_limit == LIMIT_NONE &&
-                          stop_is_local(&s->request);
+        s->starts_again = st->state == DRAIN_ABORTED && stop_outlasts_undo(&s->request);
         if (s->starts_again)
                 ask_again_later(s);
         else if (is_enough(s, st))

@@ -709,6 +709,15 @@ class DrainTest(SidecarCase):
         self.finish(hook)
         self.assertEqual((self.record()["gap"], self.record()["reason"]), ("unchecked", "a test"))
 
+    def test_a_supervisors_stop_is_unprotected_if_its_drain_is_undone(self):
+        self.fake(leaders=4, step=0)
+        hook = self.drain("--wait", "--before-stop", "--json")
+        wait_until("a poll", lambda: any(r["query"].startswith("drain_id=") for r in self.state()["requests"]))
+        self.state("PUT", drain_id="")
+        record = json.loads(self.finish(hook)[1])
+        self.assertEqual(record["verdict"], "aborted")
+        self.assertTrue(record["unprotected"])
+
     def test_the_record_of_a_stop_has_the_reason_of_an_earlier_force(self):
         self.fake(leaders=2)
         self.sidecar()
