@@ -579,24 +579,28 @@ static void begin_drain_report(enum response_kind kind, const json_t *json, stru
         reason_format(&ret->cause, "%s", json_get_text(json, "cause"));
 }
 
-void document_parse_drain(int status, const json_t *json, int32_t broker, struct drain_report *ret)
+struct refusal_doc document_parse_drain(int status, const json_t *json, int32_t broker,
+                                        struct drain_report *ret)
 {
-        const struct refusal_doc refusal = document_parse_refusal(status, json);
         /* The broker already drains under another ID, and the caller joins that drain. */
         bool joins = status == DRIVER_BUSY && json_get_text(json, "drain_id")[0];
-        bool for_slot = strcmp(refusal.code, "slot_held") == 0;
         struct reader r = {.bad = !json};
+        struct refusal_doc refusal;
+        bool for_slot;
 
         if (status_is_success(status) || joins) {
                 begin_drain_report(RESPONSE_OK, json, ret);
                 read_drain_state_and_counts(&r, json, ret);
                 /* The counts of another broker say nothing of this one. */
                 if (!r.bad && ret->reply.broker == broker)
-                        return;
+                        return (struct refusal_doc){.kind = RESPONSE_OK};
         }
+        refusal = document_parse_refusal(status, json);
+        for_slot = strcmp(refusal.code, "slot_held") == 0;
         begin_drain_report(refusal.kind, json, ret);
         if (refusal.kind == RESPONSE_WAIT && (for_slot || strcmp(refusal.code, "unsafe") == 0))
                 read_drain_wait(json, for_slot, ret);
+        return refusal;
 }
 
 void document_move(struct document *to, struct document *from)

@@ -201,8 +201,10 @@ int document_parse(enum driver_op op, const json_t *json, struct document *ret) 
 /* Of a response that is no valid success. Its status decides, so an invalid member counts as missing. */
 struct refusal_doc document_parse_refusal(int status, const json_t *json);
 /* The admin API's response to a drain operation for @broker. It is RESPONSE_NONE if anything that a verdict
- * rests on is missing or invalid. ret->message is set only if the stop waits. */
-void document_parse_drain(int status, const json_t *json, int32_t broker, struct drain_report *ret);
+ * rests on is missing or invalid. ret->message is set only if the stop waits. Returns the error in the
+ * response, which is empty after a valid success. */
+struct refusal_doc document_parse_drain(int status, const json_t *json, int32_t broker,
+                                        struct drain_report *ret);
 /* Releases @to, and moves @from into it. If @from is NULL, @to stays zeroed. */
 void document_move(struct document *to, struct document *from);
 void document_done(struct document *d);

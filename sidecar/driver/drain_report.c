@@ -13,15 +13,15 @@ void drain_report_init(struct drain_report *r, enum response_kind kind)
 
 void drain_details_add(struct drain_details *d, const char *topic, int32_t partition, const char *reason)
 {
-        struct blocked_partition *b = &d->blocked[d->n_blocked];
+        struct blocked_partition *b;
 
         assert(d->n_blocked <= BLOCKED_MAX);
         if (d->n_blocked == BLOCKED_MAX)
                 return;
+        b = &d->blocked[d->n_blocked++];
         text_copy(b->topic, sizeof(b->topic), topic);
         b->partition = partition;
         text_copy(b->reason, sizeof(b->reason), reason);
-        d->n_blocked++;
 }
 
 void drain_report_complete(struct drain_report *r)

@@ -118,13 +118,16 @@ struct driver_config { /* copied when the driver opens */
         struct wait_budgets budgets; /* Kafka */
 };
 
+struct refusal_doc;
+
 /* It is valid until the callback returns. */
 struct driver_reply {
         /* Its `url` is empty if the driver does not pass a response of the admin API on. A drain operation
          * then has no status and no body. */
         struct http_reply http;
-        struct drain_report *drain;     /* of a drain operation, unless `http` has an error */
-        const struct node_probe *probe; /* of a failure, if the driver has examined its node itself */
+        struct drain_report *drain;        /* of a drain operation, unless `http` has an error */
+        const struct refusal_doc *refusal; /* of such an operation, if `http` has a status */
+        const struct node_probe *probe;    /* of a failure, if the driver has examined its node itself */
 };
 
 typedef void (*driver_reply_fn)(const struct driver_reply *r, void *userdata);

@@ -96,21 +96,14 @@ static void read_query(const struct query *q, struct document *d, char message[M
         explain_failure(q->request.op, r, &refusal, message);
 }
 
-/* Only the admin API's errors come without a message, which then names the endpoint and its status. */
-static void explain_status(enum driver_op op, const struct controller_result *r, char message[MESSAGE_SIZE])
-{
-        json_auto_t *json = document_load(r->raw->body, r->raw->body_len);
-        const struct refusal_doc refusal = document_parse_refusal(r->http_status, json);
-
-        explain_failure(op, r, &refusal, message);
-}
-
-/* @r points into @report and @message afterwards. */
-static void read_report(const struct query *q, struct drain_report *report, char message[MESSAGE_SIZE],
+/* @r points into @from and @message afterwards. */
+static void read_report(const struct query *q, const struct driver_reply *from, char message[MESSAGE_SIZE],
                         struct controller_result *r)
 {
+        struct drain_report *report = from->drain;
         enum response_kind kind = report->reply.kind;
 
+        assert(from->refusal || r->http_status == 0);
         drain_report_complete(report);
         r->reply = report->reply;
         r->details = &report->details;
@@ -119,8 +112,8 @@ static void read_report(const struct query *q, struct drain_report *report, char
                 text_copy(message, MESSAGE_SIZE, report->cause.text);
         else if (report->message.text[0] || r->http_status == 0)
                 text_copy(message, MESSAGE_SIZE, report->message.text);
-        else if (kind != RESPONSE_OK)
-                explain_status(q->request.op, r, message);
+        else if (kind != RESPONSE_OK) /* only the admin API's errors come without a message */
+                explain_failure(q->request.op, r, from->refusal, message);
 }
 
 /* --- the walk --- */
@@ -218,7 +211,7 @@ static void on_reply(const struct driver_reply *from_driver, void *userdata)
         base_of(reply->url ?: "", base, sizeof(base));
         assert(reply->error < 0 || driver_op_is_drain(q->request.op) == (from_driver->drain != NULL));
         if (from_driver->drain)
-                read_report(q, from_driver->drain, message, &r);
+                read_report(q, from_driver, message, &r);
         else
                 read_query(q, &d, message, &r);
         if (r.error == 0 && r.reply.kind == RESPONSE_NONE)

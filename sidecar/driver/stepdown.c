@@ -26,6 +26,7 @@ struct stepdown {
         struct list calls;
         struct endpoints endpoints;
         enum listener listeners[ENDPOINTS_MAX];
+        struct drain_report report; /* of the reply that is being delivered */
 };
 
 struct call {
@@ -37,7 +38,7 @@ struct call {
         int endpoint; /* -1: not tracked */
         char url[URL_SIZE], detail[256];
         int32_t broker;
-        struct drain_report *drain; /* NULL for a query */
+        bool is_drain;
         driver_reply_fn fn;
         void *userdata;
 };
@@ -146,27 +147,27 @@ static void cancel(struct driver_call *base)
         list_remove(&call->node);
         (void)http_call_cancel(call->http);
         (void)kclient_free(call->probe);
-        free(call->drain);
         free(call);
 }
 
 static void deliver(struct call *call, const struct http_reply *reply)
 {
         struct driver_reply named = {.http = *reply};
+        struct refusal_doc refusal;
 
         if (reply->error < 0 && call->endpoint >= 0 &&
             call->driver->listeners[call->endpoint] == LISTENER_KAFKA)
                 named.http.detail = "this is a Kafka listener, not an admin API; for Apache Kafka use "
                                     "--bootstrap-server, or broker.kind: kafka";
-        if (reply->error == 0 && call->drain) {
+        if (reply->error == 0 && call->is_drain) {
                 json_auto_t *json = document_load(reply->body, reply->body_len);
 
-                document_parse_drain(reply->status, json, call->broker, call->drain);
-                named.drain = call->drain;
+                named.drain = &call->driver->report;
+                refusal = document_parse_drain(reply->status, json, call->broker, named.drain);
+                named.refusal = &refusal;
         }
         list_remove(&call->node);
         call->fn(&named, call->userdata);
-        free(call->drain);
         free(call);
 }
 
@@ -230,25 +231,23 @@ static int start(struct driver *base, const struct driver_request *q, driver_rep
         bool has_body = q->op == DRIVER_DRAIN_START || q->op == DRIVER_DEMOTE;
         cleanup_with(freep) char *body = has_body ? format_body(q) : NULL;
         cleanup_with(freep) struct call *call = malloc(sizeof(*call));
-        cleanup_with(freep) struct drain_report *drain =
-                driver_op_is_drain(q->op) ? malloc(sizeof(*drain)) : NULL;
         int r;
 
         if (!routes[q->op].method)
                 return -EINVAL;
-        if (!call || (has_body && !body) || (driver_op_is_drain(q->op) && !drain))
+        if (!call || (has_body && !body))
                 return -ENOMEM;
         *call = (struct call){.base.driver = base,
                               .driver = d,
                               .endpoint = endpoints_add(&d->endpoints, q->endpoint),
                               .broker = q->broker,
+                              .is_drain = driver_op_is_drain(q->op),
                               .fn = fn,
                               .userdata = userdata};
         format_url(q, call->url);
         r = http_client_call(d->http, routes[q->op].method, call->url, body, on_reply, call, &call->http);
         if (r < 0)
                 return r;
-        call->drain = TAKE_PTR(drain);
         list_push_back(&d->calls, &call->node);
         *ret = &TAKE_PTR(call)->base;
         return 0;

@@ -747,24 +747,19 @@ static void on_query(const struct controller_result *res, void *userdata)
                 message = res->message;
         } else {
                 clear_status(st, a->broker); /* whatever the sidecar said of an ended one */
-                st->controller = a->controller;
+                drain_status_note_reply(st, a, res->details,
+                                        (enum single_replica_policy)s->config->single_policy);
                 st->epoch = a->epoch;
-                st->slot = a->slot;
                 st->intent =
                         a->slot.held && a->slot.broker == a->broker ? a->slot.intent : STOP_INTENT_UNDECIDED;
-                st->affected = res->details->affected;
                 st->state = a->queue.position > 0 ? phase_in_queue(a->ruling) : phases[a->state];
                 st->ruling = a->ruling;
-                st->queue = a->queue;
                 st->remaining = a->state == CONTROLLER_NONE ? DRAIN_UNKNOWN : a->remaining;
                 st->moved = a->moved;
-                st->forced = a->forced;
                 if (st->state == DRAIN_DRAINED || st->state == DRAIN_CLEARED)
                         message = stop_gap_text(drain_status_outcome(st).gap) ?: "";
                 st->rf1_led = a->rf1_led;
                 st->blocked_total = a->blocked_total;
-                st->n_blocked = res->details->n_blocked;
-                memcpy(st->blocked, res->details->blocked, st->n_blocked * sizeof(st->blocked[0]));
                 memcpy(st->drain_id, a->drain_id, sizeof(st->drain_id));
         }
         text_copy(st->message, sizeof(st->message), message);
