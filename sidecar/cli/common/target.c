@@ -425,7 +425,8 @@ int target_load_brokers(const char *verb, const struct admin_target *flags, stru
         } else {
                 cleanup_with(freep) char *error = NULL;
                 int file_error =
-                        sidecar_config_load(target_file(flags, TARGET_QUERY), NULL, &t.config, &error);
+                        sidecar_config_load(target_file(flags, TARGET_QUERY),
+                                            (const char *[]){"admin.token.file=", NULL}, &t.config, &error);
                 bool is_kafka = t.config.broker_kind == BROKER_KAFKA;
 
                 if (hides_kind(file_error, &t.config) || (is_kafka && file_error == -EINVAL))
