@@ -12,8 +12,6 @@
 #define REFUSED_PAUSE_MS 1000
 /* Who has not fetched for so long, or has not kept up, is not about to join anything. */
 #define JOIN_WINDOW_MS 1000
-/* Bytes per second. With less, the default window takes longer to copy than a stop would wait. */
-#define LEAST_SPEED 650000
 
 static const struct {
         bool next[N_ISR_STATES];
@@ -261,6 +259,7 @@ int leader_begin(struct leader *l, const struct leader_start *s, struct leader_e
                 .durable_end = s->leo,
                 .proposal = l->proposal + 1, /* answers to the old epoch's proposals match nothing */
                 .replicas = replicas,
+                .links = s->links,
                 .n_replicas = n,
         };
         maybe_advance_hw(l, s->now_ms, ret); /* KAFKA-420: with ISR = {self} nothing else would move it */
@@ -419,16 +418,15 @@ static int32_t count_faster(const struct leader *l, const struct leader_replica 
         int32_t n = 0;
 
         for (const struct leader_replica *o = l->replicas; o < l->replicas + l->n_replicas; o++)
-                n += o->in_isr && o->link && o->leo >= r->leo && o->link->speed > 2 * r->link->speed;
+                n += o->in_isr && o->link && o->leo >= r->leo && link_outruns(o->link, r->link);
         return n;
 }
 
 static bool is_slower(const struct leader *l, const struct leader_replica *r)
 {
-        /* Without another follower, only its own past can show that it is slow and the producers are not a
-         * flood. */
+        /* Only another follower can show that the cause is neither a flood nor the leader's own link. */
         if (leader_isr_size(l) - r->in_isr == 1)
-                return r->link->speed < MAX(r->link->demand / 3 * 2, (int64_t)LEAST_SPEED);
+                return links_have_faster(l->links, r->link);
         return count_faster(l, r) > 0;
 }
 

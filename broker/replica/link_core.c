@@ -7,8 +7,7 @@
 #define LEAST_BUSY_DIVISOR 10
 /* With turns that take four round trips, the link is idle for only a fifth of the time. */
 #define ROUND_TRIPS_PER_TURN 4
-#define DEMAND_FADES_US      3.6e9 /* to a third */
-#define NEAR_US              2000  /* less is the noise of a busy host */
+#define NEAR_US              2000 /* less is the noise of a busy host */
 
 struct link *links_get(struct links *all, int32_t follower_id)
 {
@@ -25,6 +24,15 @@ struct link *links_get(struct links *all, int32_t follower_id)
                         return k;
         }
         return NULL;
+}
+
+bool links_have_faster(const struct links *all, const struct link *k)
+{
+        /* An older speed says nothing about the leader's own link now. */
+        for (const struct link *o = all->items; o < all->items + LINKS_MAX; o++)
+                if (link_outruns(o, k) && o->measured_us >= k->measured_us - 2 * LINK_PERIOD_US)
+                        return true;
+        return false;
 }
 
 struct link_response link_on_send(const struct link *k, int64_t bytes, int64_t now_us)
@@ -48,14 +56,11 @@ static void end_period(struct link *k, struct link_limits limits, int64_t now_us
         int64_t busy_us = MIN(k->busy_us - k->period.busy_before_us, length_us);
         int64_t slow_ms = k->slow_ms;
 
-        if (busy_us > 0)
+        if (busy_us > 0) {
                 k->speed = MAX((int64_t)((double)k->period.bytes * 1e6 / (double)busy_us), INT64_C(1));
+                k->measured_us = now_us;
+        }
         k->is_full = busy_us >= length_us / 100 * FULL_PERCENT;
-        k->demand = (int64_t)((double)k->demand * MAX(1 - (double)length_us / DEMAND_FADES_US, 0.0));
-        /* A flood fills any link, and says nothing about what the applications need. */
-        if (!k->is_full)
-                k->demand = MAX((int64_t)k->demand,
-                                (int64_t)((double)k->period.timed_bytes * 1e6 / (double)length_us));
         k->turn_bytes = turn_bytes(k, limits.response_bytes);
         /* One noisy period must neither condemn a follower nor start the wait for a slow one again. */
         if (atomic_exchange(&k->was_outpaced, false) && k->is_full)
@@ -67,7 +72,7 @@ static void end_period(struct link *k, struct link_limits limits, int64_t now_us
         k->period.began_us = now_us;
         k->period.busy_before_us += busy_us;
         k->period.previous_longest_us = k->period.longest_us;
-        k->period.bytes = k->period.timed_bytes = k->period.longest_us = 0;
+        k->period.bytes = k->period.longest_us = 0;
 }
 
 /* A response counts only when it has arrived. If a quick connection ended the periods while a long response
@@ -93,7 +98,6 @@ void link_on_fetch(struct link *k, const struct link_response *previous, struct 
 
                 /* The follower's other connections may have counted some of this time already. */
                 k->busy_us = MAX((int64_t)k->busy_us, previous->busy_before_us + busy_us);
-                k->period.timed_bytes += previous->bytes;
                 k->period.longest_us = MAX(k->period.longest_us, took_us);
         }
         if (ends_period(k, took_us, now_us))

@@ -97,19 +97,6 @@ static void a_copy_that_may_be_throttled_adds_to_the_speed_but_never_fills_the_l
         assert_false(alone.is_full);
 }
 
-static void only_a_link_with_time_to_spare_shows_the_demand(void **)
-{
-        struct link k = {0};
-
-        copy(&k, MB, 100, 400, 10000, false);
-        copy(&k, MB, 1000, 0, 10000, false);
-        assert_in_range(k.demand, 2 * MB * 98 / 100, 2 * MB);
-        copy(&k, MB, 10, 0, 10000, false);
-        assert_in_range(k.demand, 2 * MB * 98 / 100, 2 * MB);
-        copy(&k, MB, 1000, 0, 4 * 3600000, false);
-        assert_true(k.demand < MB / 10);
-}
-
 static void slowness_outlasts_a_good_period_and_ends_when_the_link_recovers(void **)
 {
         struct link k = {0};
@@ -144,7 +131,6 @@ int main(void)
                 cmocka_unit_test(overlapping_connections_are_busy_only_once),
                 cmocka_unit_test(a_quick_connection_does_not_hide_the_long_responses_of_others),
                 cmocka_unit_test(a_copy_that_may_be_throttled_adds_to_the_speed_but_never_fills_the_link),
-                cmocka_unit_test(only_a_link_with_time_to_spare_shows_the_demand),
                 cmocka_unit_test(slowness_outlasts_a_good_period_and_ends_when_the_link_recovers),
                 cmocka_unit_test(each_follower_has_its_own_entry_until_the_table_is_full),
         };

@@ -289,20 +289,22 @@ static void followers_stay_if_they_are_similarly_slow_or_needed(void **state)
         assert_true(!proposes() && is_reported(3));
 }
 
-static void a_sole_follower_leaves_only_if_it_is_very_slow_or_has_slowed_down(void **state)
+static void a_sole_follower_leaves_only_if_one_of_another_partition_is_faster_now(void **state)
 {
         static const struct {
-                int64_t slowness, demand;
-                bool leaves;
-        } cases[] = {{3, 0, false}, {5, 0, true}, {3, 1000000, false}, {3, 1500000, true}};
+                int64_t other_speed;
+                bool other_copies, leaves;
+        } cases[] = {
+                {0, false, false}, {INT32_MAX, true, true}, {INT32_MAX, false, false}, {1000, true, false}};
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
                 assert_int_equal(lead(2, 0), 0);
-                links_get(&links, 2)->demand = cases[i].demand;
+                links_get(&links, 3)->speed = cases[i].other_speed;
                 for (; now_ms < 2 * LAG_MAX_MS && !proposes(); now_ms += FETCH_MS) {
                         saturate();
-                        copy_every(2, cases[i].slowness * FETCH_MS);
+                        links_get(&links, 3)->measured_us = cases[i].other_copies ? now_ms * 1000 : 0;
+                        copy_every(2, 5 * FETCH_MS);
                 }
                 assert_int_equal(proposes(), cases[i].leaves);
         }
@@ -533,7 +535,7 @@ int main(void)
                 cmocka_unit_test(a_follower_with_a_constant_backlog_stays_in_sync),
                 cmocka_unit_test(a_slow_follower_is_reported_and_then_leaves_the_isr),
                 cmocka_unit_test(a_follower_that_has_left_as_slow_neither_rejoins_nor_holds_the_producers),
-                cmocka_unit_test(a_sole_follower_leaves_only_if_it_is_very_slow_or_has_slowed_down),
+                cmocka_unit_test(a_sole_follower_leaves_only_if_one_of_another_partition_is_faster_now),
                 cmocka_unit_test(a_slow_follower_leaves_only_if_writes_queue),
                 cmocka_unit_test(a_follower_that_has_stopped_outpaces_no_other),
                 cmocka_unit_test(producers_make_no_way_for_a_replica_that_is_being_added_or_was_just_slow),
