@@ -35,7 +35,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ with $labels.topic }}{{ . }}-{{ $labels.partition }}{{ else }}A partition{{ end }} is offline until broker {{ $labels.awaited_broker }} returns"
-          description: Start that broker with its volumes, or accept data loss with `stepdown unclean-election{{ with $labels.topic }} --topic={{ . }} --partition={{ $labels.partition }}{{ end }}`.
+          description: Start that broker with its volumes, or accept data loss with {{ with $labels.topic }}`stepdown unclean-election --topic={{ . }} --partition={{ $labels.partition }}`{{ else }}`stepdown unclean-election`{{ end }}.
           runbook: docs/operating/recovery.md#a-partition-waits-for-a-broker
 
       - alert: StepdownTruncationRefused

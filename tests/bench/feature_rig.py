@@ -149,7 +149,7 @@ class Side:
             self.measure(row, size, work)
 
     def command(self, row, size, *words):
-        """The command's own CPU time. Kafka's commands need a second just to start their JVM, so they are no measure."""
+        """The command's own CPU time. Kafka's commands need a second to start their JVM, so they are no measure."""
         def run():
             before = resource.getrusage(resource.RUSAGE_CHILDREN)
             self.cluster.client(*words, "--bootstrap-server", self.cluster.bootstrap, check=True, timeout=300)

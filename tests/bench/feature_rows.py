@@ -96,7 +96,8 @@ def transactions(side, partitions):
             who = {"TransactionalId": name, "ProducerId": producer, "ProducerEpoch": epoch}
             coordinator.must("AddPartitionsToTxn", V3AndBelowTopics=[{"Name": topic, "Partitions": list(leaders)}],
                              **{f"V3AndBelow{key}": value for key, value in who.items()})
-            batch = k.batch(attributes=16, producer=(producer, epoch, next(sequences)), timestamp=int(time.time() * 1000))
+            batch = k.batch(attributes=16, producer=(producer, epoch, next(sequences)),
+                            timestamp=int(time.time() * 1000))
             for node in set(leaders.values()):
                 own = {partition: batch for partition, leader in leaders.items() if leader == node}
                 side.at(node).must("Produce", **produce(topic, own, TransactionalId=name))
@@ -121,10 +122,12 @@ def groups(side, n):
         side.at(node).must("OffsetCommit", GroupId=group, Topics=offsets([topic], 3))
     own = [group for group, node in homes.items() if node == 1]
     side.rest()
-    side.repeat("one commit beside N groups", n, 300, side.at(), "OffsetCommit", GroupId=own[0], Topics=offsets([topic], 3))
+    side.repeat("one commit beside N groups", n, 300, side.at(), "OffsetCommit", GroupId=own[0],
+                Topics=offsets([topic], 3))
     side.repeat("ListGroups, N groups", n, 20, side.at(), "ListGroups")
     side.repeat("DescribeGroups, N groups", n, 5, side.at(), "DescribeGroups", Groups=own)
-    side.repeat("OffsetFetch, N groups", n, 5, side.at(), "OffsetFetch", Groups=[{"GroupId": g, "Topics": None} for g in own])
+    side.repeat("OffsetFetch, N groups", n, 5, side.at(), "OffsetFetch",
+                Groups=[{"GroupId": g, "Topics": None} for g in own])
     side.get("GET /metrics, N groups", n, "/metrics")
     side.command("stepdown groups list, N groups", n, "groups", "list")
     side.measure("delete one group beside N", n, lambda: len([
@@ -142,7 +145,8 @@ def acls(side, n):
     side.repeat("describe one topic's ACLs among N", n, 100, side.at(), "DescribeAcls", **acls_of("team.topic.7"))
     side.repeat("describe all N ACLs", n, 5, side.at(), "DescribeAcls", **acls_of(None))
     side.command("stepdown acls list, N ACLs", n, "acls", "list")
-    side.each("create one ACL beside N", n, "CreateAcls", lambda _: {"Creations": [read_acl(side.unique("new"), "app")]})
+    side.each("create one ACL beside N", n, "CreateAcls",
+              lambda _: {"Creations": [read_acl(side.unique("new"), "app")]})
     side.each("delete one ACL beside N", n, "DeleteAcls", lambda i: {"Filters": [acls_of(f"old{i}")]},
               lambda: create([read_acl(f"old{i}", "app") for i in range(10)]))
     side.measure("100 ACLs of new topics, beside N", n, lambda: bool(create(
@@ -156,8 +160,10 @@ def users(side, n):
     side.rest()
     side.repeat("describe one quota among N", n, 100, side.at(), "DescribeClientQuotas",
                 Components=[{"EntityType": "user", "Match": "service7"}])
-    side.repeat("describe one user among N", n, 100, side.at(), "DescribeUserScramCredentials", Users=[{"Name": "service7"}])
-    side.each("set one quota beside N", n, "AlterClientQuotas", lambda i: {"Entries": [quota(f"service{i}", 2e6 + next(side.serial))]})
+    side.repeat("describe one user among N", n, 100, side.at(), "DescribeUserScramCredentials",
+                Users=[{"Name": "service7"}])
+    side.each("set one quota beside N", n, "AlterClientQuotas",
+              lambda i: {"Entries": [quota(f"service{i}", 2e6 + next(side.serial))]})
     side.each("set one password beside N", n, "AlterUserScramCredentials",
               lambda i: {"Upsertions": [credential(f"service{i}", side.unique("salt").encode())]})
 
@@ -165,9 +171,11 @@ def users(side, n):
 def describe_topics(side, n, names):
     side.repeat("Metadata, N topics", n, 20, side.at(), "Metadata", Topics=None)
     side.repeat("DescribeConfigs, N topics", n, 2, side.at(), "DescribeConfigs", **topic_settings(names))
-    side.repeat("DescribeConfigs of one topic among N", n, 200, side.at(), "DescribeConfigs", **topic_settings(names[:1]))
+    side.repeat("DescribeConfigs of one topic among N", n, 200, side.at(), "DescribeConfigs",
+                **topic_settings(names[:1]))
     side.repeat("DescribeLogDirs, N topics", n, 10, side.at(), "DescribeLogDirs", Topics=None)
-    side.repeat("ListPartitionReassignments, N topics", n, 50, side.controller(), "ListPartitionReassignments", Topics=None)
+    side.repeat("ListPartitionReassignments, N topics", n, 50, side.controller(), "ListPartitionReassignments",
+                Topics=None)
     side.get("GET /v1/partitions, N topics", n, "/v1/partitions")
     side.get("GET /v1/brokers/1/check, N topics", n, "/v1/brokers/1/check")
     side.command("stepdown topics describe, N topics", n, "topics", "describe")
@@ -208,7 +216,8 @@ def topics(side, n):
     side.each("add one partition beside N topics", n, "CreatePartitions", lambda i: {
         "TimeoutMs": 60000, "Topics": [{"Name": few[i], "Count": 2, "Assignments": None}]}, replace_few)
     side.each("create one topic beside N", n, "CreateTopics", lambda _: new_topics([side.unique("single")], 1, 3))
-    side.each("delete one topic beside N", n, "DeleteTopics", lambda i: {"TopicNames": [few[i]], "TimeoutMs": 60000}, replace_few)
+    side.each("delete one topic beside N", n, "DeleteTopics", lambda i: {"TopicNames": [few[i]], "TimeoutMs": 60000},
+              replace_few)
     side.measure("create and delete 100 topics beside N", n, lambda: replace_few(100, 1) or bool(
         side.controller().must("DeleteTopics", TopicNames=few, TimeoutMs=60000)), settle_s=1)
     if side.wanted("one new topic beside N, 100 regex groups"):

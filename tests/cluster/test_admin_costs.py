@@ -23,7 +23,8 @@ class Describing(ClusterCase):
             admin.must("AlterClientQuotas", Entries=[a.quota(name, 1000) for name in TOPICS])
 
     def setUp(self):
-        self.writer, self.reader = (self.enterContext(contextlib.closing(a.Connection(self.cluster[i]))) for i in (1, 2))
+        self.writer, self.reader = (self.enterContext(contextlib.closing(a.Connection(self.cluster[i]))) for i in (1,
+                                                                                                                   2))
 
     def retention(self, topics):
         results = self.reader.must("DescribeConfigs", **a.topic_settings(topics))["Results"]
@@ -33,7 +34,8 @@ class Describing(ClusterCase):
         def describe():
             self.retention(TOPICS)
             self.assertGreaterEqual(len(self.reader.must("DescribeClientQuotas")["Entries"]), len(TOPICS))
-            self.assertGreaterEqual(len(self.reader.must("DescribeUserScramCredentials", Users=None)["Results"]), len(TOPICS))
+            self.assertGreaterEqual(len(self.reader.must("DescribeUserScramCredentials", Users=None)["Results"]),
+                                    len(TOPICS))
             return self.cluster[2].metric("stepdown_zk_request_seconds_count")
 
         counts = [describe() for _ in range(6)]

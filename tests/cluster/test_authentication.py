@@ -240,7 +240,8 @@ class ZooKeeperAcls(ClusterCase):
         self.assertRegex(self.cluster.client(*add_user).stderr, "ACL.*STEPDOWN_ZOOKEEPER_DIGEST_FILE")
         login = os.environ | {"STEPDOWN_ZOOKEEPER_DIGEST_FILE": str(digest)}
         self.cluster.client(*add_user, env=login, check=True)
-        unprotected = self.cluster.client(*add_user[:-1], f"{connect}-open", env={"STEPDOWN_ZOOKEEPER_DIGEST_FILE": None})
+        unprotected = self.cluster.client(*add_user[:-1], f"{connect}-open",
+                                          env={"STEPDOWN_ZOOKEEPER_DIGEST_FILE": None})
         self.assertEqual(unprotected.returncode, 64)
         self.assertIn("could read and replace the users", unprotected.stderr)
         with socket.socket() as refusing:  # as a host's own server does at a boot

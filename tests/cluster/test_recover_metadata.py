@@ -5,7 +5,6 @@ import os
 import shutil
 import signal
 import stat
-from unittest import mock
 
 import cluster as c
 from group_link import GroupLink, serving_coordinator

@@ -275,6 +275,13 @@ class Commands(DefaultsCase):
             self.assertIn(message, r.stdout + r.stderr)
         self.assertEqual(len(self.cluster.partitions("pair")), 2)
 
+    def test_no_command_drops_an_object_that_is_named_twice(self):
+        for words in (("topics", "delete", "--topic", "a", "--topic", "b"),
+                      ("acls", "add", "--principal", "User:a", "--principal", "User:b", "--topic", "t")):
+            r = self.cluster.client(*words, "--bootstrap-server", self.cluster.bootstrap)
+            self.assertEqual(r.returncode, 64)
+            self.assertIn("is given twice", r.stderr)
+
     def test_an_internal_topic_is_deleted_only_with_force(self):
         self.create("__transaction_state")
         for target in (("--bootstrap", self.cluster.bootstrap), ("--zookeeper", self.cluster.zookeeper)):

@@ -93,7 +93,8 @@ class Deletion(StoredCase):
             self.assertEqual(results, [(p, offset, 0) for p in partitions])
             for broker in self.cluster.brokers:
                 lines = (broker.dir / "data/log-start-offset-checkpoint").read_text().splitlines()
-                self.assertEqual(sorted(line for line in lines if "people" in line), [f"people {p} {offset}" for p in partitions])
+                self.assertEqual(sorted(line for line in lines if "people" in line),
+                                 [f"people {p} {offset}" for p in partitions])
         for broker in self.cluster.brokers:
             broker.kill()
         self.start_stopped()

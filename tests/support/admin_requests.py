@@ -69,7 +69,8 @@ class Connection:
 def new_topics(names, partitions=1, replicas=1, **settings):
     configs = [{"Name": key.replace("_", "."), "Value": str(value)} for key, value in settings.items()]
     return {"timeoutMs": 120000, "Topics": [
-        {"Name": name, "NumPartitions": partitions, "ReplicationFactor": replicas, "Configs": configs} for name in names]}
+        {"Name": name, "NumPartitions": partitions, "ReplicationFactor": replicas,
+         "Configs": configs} for name in names]}
 
 
 def topic_settings(names):

@@ -177,6 +177,21 @@ static bool is_value(const struct cli_verb *verb, const char *word)
         return strncmp(word, "--", 2) != 0 || !find_option(verb, word + 2, strcspn(word + 2, "="));
 }
 
+/* A later value replaces an earlier one, but a command must not silently leave out an object that was named.
+ */
+static bool drops_object(const struct cli_option *o, const char *value, const void *target)
+{
+        static const char *const objects[] = {"topic", "group", "transactional-id", "principal", "operation",
+                                              "host",  "user",  "client-id"};
+        const char *before =
+                o->type == CLI_STRING ? *(const char *const *)((const char *)target + o->offset) : NULL;
+
+        for (size_t i = 0; before && i < ARRAY_SIZE(objects); i++)
+                if (strcmp(o->name, objects[i]) == 0)
+                        return strcmp(before, value) != 0;
+        return false;
+}
+
 /* argv[*at] begins with "--". Moves *at past a value of its own. */
 static int parse_one(const struct cli_verb *verb, int argc, char **argv, int *at, void *target)
 {
@@ -198,6 +213,9 @@ static int parse_one(const struct cli_verb *verb, int argc, char **argv, int *at
                         return complain(verb, "missing value for", arg);
                 value = argv[++*at];
         }
+        if (drops_object(o, value, target))
+                return cli_fail(-EINVAL, verb->name, "--%s is given twice; run the command once for each",
+                                o->name);
         return store(o, value, target) < 0 ? complain_of_value(verb, o, value) : 0;
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/fs.h"
 #include "base/map.h"
+#include "base/map.h"
 #include "base/parse.h"
 
 #define MAX_FILE_BYTES ((size_t)64 << 20)
@@ -83,7 +84,7 @@ static int take_replicas(const json_t *element, struct znode_partition *p)
         const json_t *j = json_object_get(element, "replicas");
         size_t n = json_is_array(j) ? json_array_size(j) : 0;
 
-        if (n == 0)
+        if (n == 0 || n > ZNODE_MAX_REPLICAS)
                 return -EINVAL;
         p->replicas = calloc(n, sizeof(*p->replicas));
         if (!p->replicas)
@@ -205,19 +206,13 @@ void topic_names_done(struct topic_names *t)
         *t = (struct topic_names){0};
 }
 
-static bool known(const struct topic_names *t, const char *name)
-{
-        for (size_t i = 0; i < t->n; i++)
-                if (strcmp(t->items[i], name) == 0)
-                        return true;
-        return false;
-}
-
 static int take_names(const char *path, const json_t *list, struct topic_names *t,
                       char error[JSON_FILE_TEXT_SIZE])
 {
+        cleanup_with(map_freep) struct map *known = map_new();
+
         t->items = calloc(json_array_size(list) + 1, sizeof(*t->items));
-        if (!t->items)
+        if (!t->items || !known)
                 return -ENOMEM;
         for (size_t i = 0; i < json_array_size(list); i++) {
                 char *name = NULL;
@@ -227,10 +222,13 @@ static int take_names(const char *path, const json_t *list, struct topic_names *
                         return r;
                 if (r < 0)
                         return refuse(error, path, "topics[%zu]: \"topic\" must be a topic name", i);
-                if (known(t, name))
-                        free(name);
-                else
+                r = map_put_str(known, name, name);
+                if (r == 0)
                         t->items[t->n++] = name;
+                else
+                        free(name);
+                if (r == -ENOMEM)
+                        return r;
         }
         return 0;
 }
