@@ -11,4 +11,4 @@
     stepdown_stale: >-
       {% set names = [] %}{% for name, file in stepdown_wanted.items()
          if [file.path, file.mode, file.group, file.content | hash('sha256')] | join(' ') not in stepdown_outdated.stdout_lines
-      %}{{ names.append(name) or '' }}{% endfor %}{{ names }}
+      %}{% set _ = names.append(name) %}{% endfor %}{{ names }}
