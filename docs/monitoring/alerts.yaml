@@ -34,7 +34,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ with $labels.topic }}{{ . }}-{{ $labels.partition }}{{ else }}A partition{{ end }} is offline until broker {{ $labels.awaited_broker }} returns"
+          summary: "{{ if $labels.topic }}{{ $labels.topic }}-{{ $labels.partition }}{{ else }}A partition{{ end }} is offline until broker {{ $labels.awaited_broker }} returns"
           description: Start that broker with its volumes, or accept data loss with {{ with $labels.topic }}`stepdown unclean-election --topic={{ . }} --partition={{ $labels.partition }}`{{ else }}`stepdown unclean-election`{{ end }}.
           runbook: docs/operating/recovery.md#a-partition-waits-for-a-broker
 
@@ -482,7 +482,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ with $labels.group }}Group {{ . }} is falling behind on {{ $labels.topic }}{{ else }}A group is falling behind{{ end }}"
+          summary: "{{ if $labels.group }}Group {{ $labels.group }} is falling behind on {{ $labels.topic }}{{ else }}A group is falling behind{{ end }}"
           description: Its consumers are slow or down. `stepdown groups describe` shows which.
           runbook: docs/operating/broker-runbooks.md#a-consumer-group-falls-behind
 

@@ -172,7 +172,8 @@ class Parts:
         rows = []
         for group in yaml.safe_load((ROOT / path).read_text(encoding="utf-8"))["groups"]:
             for rule in group["rules"]:
-                summary = re.sub(r"\{\{ \$labels\.(\w+) \}\}", lambda m: m[1].upper(), rule["annotations"]["summary"])
+                summary = re.sub(r"\{\{ (if .*?|else \}\}.*?end) \}\}", "", rule["annotations"]["summary"])
+                summary = re.sub(r"\{\{ \$labels\.(\w+) \}\}", lambda m: m[1].upper(), summary)
                 runbook = os.path.relpath(ROOT / rule["annotations"]["runbook"], self.page.parent)
                 rows.append((f"[`{rule['alert']}`]({runbook})", rule["labels"]["severity"], rule.get("for", ""),
                              prose(re.sub(r"\{\{ \$value.*?\}\}", "N", summary))))

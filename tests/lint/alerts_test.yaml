@@ -88,6 +88,30 @@ tests:
               runbook: docs/operating/stop-runbooks.md#a-stop-was-unprotected
       - {eval_time: 30m, alertname: StepdownDrainIncomplete, exp_alerts: []}
 
+  - name: a scraper without the token gets no names
+    interval: 1m
+    input_series:
+      - {series: 'stepdown_group_lag{job="a", instance="b1"}', values: '2000+100x40'}
+      - {series: 'stepdown_group_members{job="a", instance="b1"}', values: '1x40'}
+      - {series: 'stepdown_controller_partition_waiting{job="a", awaited_broker="2"}', values: '1x40'}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: StepdownGroupFallsBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a}
+            exp_annotations:
+              summary: A group is falling behind
+              description: Its consumers are slow or down. `stepdown groups describe` shows which.
+              runbook: docs/operating/broker-runbooks.md#a-consumer-group-falls-behind
+      - eval_time: 30m
+        alertname: StepdownPartitionWaitsForBroker
+        exp_alerts:
+          - exp_labels: {severity: critical, job: a, awaited_broker: "2"}
+            exp_annotations:
+              summary: A partition is offline until broker 2 returns
+              description: Start that broker with its volumes, or accept data loss with `stepdown unclean-election`.
+              runbook: docs/operating/recovery.md#a-partition-waits-for-a-broker
+
   - name: lag grows across a coordinator move, is steady, or belongs to an abandoned group
     interval: 1m
     input_series:
