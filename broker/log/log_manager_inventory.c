@@ -73,9 +73,17 @@ static bool lacks_checkpointed_log(const struct log_manager *m, const struct man
         const void *name;
         void *saved;
 
-        while (d->saved && map_next(d->saved, &cursor, &name, &len, &saved))
-                if (((struct saved_offsets *)saved)->at[CHECKPOINT_HW] > 0 && !map_get(m->logs, name, len))
+        while (d->saved && map_next(d->saved, &cursor, &name, &len, &saved)) {
+                int64_t hw = ((struct saved_offsets *)saved)->at[CHECKPOINT_HW];
+                const struct managed_log *l = map_get(m->logs, name, len);
+
+                /* A power cut can empty a young log too, and then no files exist that could be brought back.
+                 */
+                if (l ? d->clean && partition_log_size_bytes(l->log) == 0 &&
+                                    partition_log_end_offset(l->log) < hw
+                      : hw > 0)
                         return true;
+        }
         return false;
 }
 

@@ -244,7 +244,8 @@ static void report_log(struct replica_manager *m, struct partition *p, const str
                 (int8_t)log_manager_integrity(m->logs, p->topic, p->index, o->state->in_sync_epoch);
         /* A directory that has lost all of its records is no better than none. */
         o->response->log.is_missing =
-                (o->response->log.integrity == LOG_DAMAGED && o->response->log.last_epoch < 0) ||
+                (o->response->log.integrity == LOG_DAMAGED && o->response->log.last_epoch < 0 &&
+                 !log_manager_is_complete_since(m->logs, o->state->in_sync_epoch)) ||
                 log_manager_is_restored(m->logs, p->topic, p->index, o->state->in_sync_epoch);
         /* The report omits the records behind a suspect offset, and another replica may have them. */
         if (o->response->log.integrity == LOG_INTACT &&
