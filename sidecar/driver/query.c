@@ -69,6 +69,9 @@ static void explain_failure(enum driver_op op, const struct controller_result *r
                 (void)snprintf(out, MESSAGE_SIZE, "%.150s%s%s", url, colon, r->raw->detail);
         else if (status_is_success(r->http_status))
                 (void)snprintf(out, MESSAGE_SIZE, "%.150s%sunexpected response", url, colon);
+        else if (r->http_status == 401 && json_get_text(r->json, "cluster_id")[0])
+                (void)snprintf(out, MESSAGE_SIZE, "%.200s requires the admin token: " QUERY_TOKEN_FIX,
+                               r->base);
         else if (!url[0])
                 text_copy(out, MESSAGE_SIZE, d->message);
         else if (brief)

@@ -18,6 +18,11 @@ struct querier {
         struct list queries;
 };
 
+/* The remedy if a broker's admin API rejects a query with 401. */
+#define QUERY_TOKEN_FIX                                                                                      \
+        "run this as root on a broker's host, or name a file with the current token in "                     \
+        "STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE"
+
 struct controller_result {
         int error;       /* -errno without a response; -EBADMSG if the response is invalid */
         int http_status; /* 0 without a response, and for a drain operation unless the admin API has responded

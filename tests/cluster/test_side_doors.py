@@ -76,6 +76,10 @@ class SideDoors(PageChecks, ClusterCase):
         r = self.cluster.client(*where, env={"STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE": ""})
         self.assertEqual(r.returncode, 1)
         self.assertIn("STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE", r.stderr)
+        for command in "topics list", "roll --dry-run --host-command true", "drain --status --broker 1":
+            r = self.cluster.client(*command.split(), env={"STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE": "",
+                                                           "STEPDOWN_ENDPOINTS": self.cluster.endpoints()})
+            self.assertIn("STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE", r.stderr, command)
 
     def test_a_broker_does_not_start_with_an_open_admin_listener(self):
         broker = self.cluster.broker_class(self.cluster, 9)

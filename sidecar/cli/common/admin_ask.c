@@ -39,12 +39,6 @@ static void on_result(const struct controller_result *r, void *userdata)
         a->unknown_broker = r->reply.kind == RESPONSE_UNKNOWN_NODE;
         (void)snprintf(a->last, sizeof(a->last), "%s",
                        a->unknown_broker ? json_get_text(r->json, "message") : r->message);
-        if (r->http_status == 401 && json_get_text(r->json, "cluster_id")[0])
-                (void)snprintf(
-                        a->last, sizeof(a->last),
-                        "%.200s requires the admin token: run this as root on a broker's host, or name "
-                        "a file with the current token in " SIDECAR_ENV_PREFIX "ADMIN_TOKEN_FILE",
-                        r->base);
         if (a->unknown_broker || r->rejected)
                 a->status = CLI_FAILED;
         if (!r->doc)

@@ -381,6 +381,20 @@ int target_check_operator(const char *verb)
 
 /* --- Kafka listeners --- */
 
+struct listing {
+        struct document *doc;
+        struct reason *why;
+};
+
+static void keep_listing(const struct controller_result *r, void *userdata)
+{
+        const struct listing *l = userdata;
+
+        document_move(l->doc, r->doc);
+        if (r->rejected)
+                reason_format(l->why, "%.400s; or use --bootstrap-server", r->message);
+}
+
 int target_brokers(const char *verb, const struct sidecar_config *config, struct buf *ret)
 {
         cleanup_with(document_done) struct document d = {0};
@@ -396,15 +410,15 @@ int target_brokers(const char *verb, const struct sidecar_config *config, struct
         kafka.bootstrap = variable("STEPDOWN_BOOTSTRAP");
         if (kafka.bootstrap && compare(kafka, admin) != CLUSTER_OTHER)
                 return buf_append_str(ret, kafka.bootstrap);
-        look_up(admin, query_keep_document, &d);
+        reason_format(&why, "no controller at %.300s lists its brokers; use --bootstrap-server",
+                      admin.endpoints);
+        look_up(admin, keep_listing, &(struct listing){&d, &why});
         for (size_t i = 0; i < d.cluster.brokers.n; i++) {
                 format_host_port(d.cluster.brokers.items[i].host, (uint16_t)d.cluster.brokers.items[i].port,
                                  address);
                 if (buf_printf(ret, "%s%s", i > 0 ? "," : "", address) < 0)
                         return -ENOMEM;
         }
-        reason_format(&why, "no controller at %.300s lists its brokers; use --bootstrap-server",
-                      admin.endpoints);
         return ret->len > 0 ? 0 : report(verb, why.text, -EHOSTUNREACH);
 }
 

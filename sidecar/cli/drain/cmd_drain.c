@@ -262,6 +262,8 @@ static int do_status(const struct options *o, const struct sidecar_config *confi
         fill_session(o, config, &session);
         session.line_key = o->is_this_hosts ? o->line_key : NULL;
         r = drain_session_status(&session, config, st);
+        if (r == -EKEYREJECTED)
+                return cli_fail(CLI_UNAVAILABLE, "drain", "%s; " QUERY_TOKEN_FIX, st->message);
         if (r < 0)
                 return cli_fail(CLI_UNAVAILABLE, "drain", "no response: %s%s",
                                 st->message[0] ? st->message : strerrordesc_np(-r), o->hint);

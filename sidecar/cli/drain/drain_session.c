@@ -743,7 +743,7 @@ static void on_query(const struct controller_result *res, void *userdata)
                 clear_status(st, s->o->broker);
                 st->state = DRAIN_UNKNOWN_BROKER;
         } else if (a->kind != RESPONSE_OK) {
-                s->error = -EHOSTUNREACH;
+                s->error = a->kind == RESPONSE_UNAUTHENTICATED ? -EKEYREJECTED : -EHOSTUNREACH;
                 message = res->message;
         } else {
                 clear_status(st, a->broker); /* whatever the sidecar said of an ended one */

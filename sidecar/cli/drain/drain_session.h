@@ -33,6 +33,6 @@ struct drain_session_options {
 int drain_session_run(const struct drain_session_options *o, const struct sidecar_config *config,
                       struct stop_status *ret, bool *ret_by_sidecar) must_check;
 /* Ask how the drain stands and leave: the sidecar first, then a stop that waits on this host, then the
- * controller. -EHOSTUNREACH and a message when nobody answers. */
+ * controller. -EHOSTUNREACH and a message when nobody answers; -EKEYREJECTED for a missing or wrong token. */
 int drain_session_status(const struct drain_session_options *o, const struct sidecar_config *config,
                          struct stop_status *ret) must_check;
