@@ -279,8 +279,8 @@ class RestoreFaults(Faults):
                 if b is not self.left_out and ((d := b.dir / "data") / "meta.properties").exists()]
         return subprocess.Popen(
             [self.cluster.build / "sidecar/cli/stepdown", "recover-metadata", "--zookeeper", address, "--execute",
-             *flags, *dirs], env=os.environ | self.env["command"], text=True, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT)
+             *flags, *dirs], env=os.environ | {"STEPDOWN_ZOOKEEPER_DIGEST_FILE": ""} | self.env["command"], text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
     def interrupt_command(self):
         host, port = self.cluster.zookeeper.split(":")

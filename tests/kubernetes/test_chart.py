@@ -142,8 +142,8 @@ class Chart(unittest.TestCase):
 
     def test_with_an_admin_token_the_gate_and_the_scraper_have_tokens_too(self):
         token = "a" * 24
-        documents = self.render({"security": {"secretName": "s"}, "evictionGate": {"token": token},
-                                 "monitoring": {"enabled": True}})
+        documents = self.render(LIKE_OVERLAYS | {"security": {"secretName": "s"}, "evictionGate": {"token": token},
+                                                 "monitoring": {"enabled": True}})
         hooks = next(d for d in documents if d["kind"] == "ValidatingWebhookConfiguration")["webhooks"]
         self.assertEqual({hook["clientConfig"]["service"]["path"] for hook in hooks}, {f"/v1/evictions/{token}"})
         self.assertEqual(find(documents, "Secret", "stepdown-gate-token")["data"], {"token": "YWFh" * 8})

@@ -9,6 +9,7 @@ import signal
 import ssl
 import time
 import unittest
+import urllib.request
 from base64 import b64decode
 from pathlib import Path
 
@@ -168,9 +169,12 @@ class StrimziPods(GateCase):
         gate = min(self.api.pods(GATE))
         self.clear_stop(gate, "my-cluster-data-11")
         address = f"http://{self.api.pods(GATE)[gate]['status']['podIP']}:9645"
+        token = self.kubectl("-n", NAMESPACE, "get", "secret", "stepdown-gate-webhook", "-o",
+                             "go-template={{ base64decode .data.token }}").stdout
 
         def read(path):
-            with self.api.opener.open(f"{address}/{path}", timeout=60) as response:
+            request = urllib.request.Request(f"{address}/{path}", headers={"Authorization": f"Bearer {token}"})
+            with self.api.opener.open(request, timeout=60) as response:
                 return response.read().decode()
 
         for path, text in (

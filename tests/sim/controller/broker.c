@@ -17,7 +17,7 @@ static void on_inspected(const struct zk_result *res, void *userdata)
 {
         struct broker *b = userdata;
 
-        if (zk_session_has_ended(res->r) || b->epoch >= 0)
+        if (!b->runs || zk_session_has_ended(res->r) || b->epoch >= 0)
                 return;
         if (res->r < 0 || res->stat.ephemeral_owner != zk_session_id(b->zk)) {
                 event_schedule(&b->registration, &b->process, REGISTRATION_MS, on_register);
