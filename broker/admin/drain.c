@@ -302,14 +302,14 @@ struct own_undo {
         char requested_by[];
 };
 
-/* A client that has only joined a drain must not undo it when it gives up. */
+/* A client that gives up must not undo a drain that it has only joined, or that an operator has joined. */
 static void undo_if_own(int16_t error, const struct drain_status *s, void *userdata)
 {
         cleanup_with(freep) struct own_undo *u = userdata;
         struct http_request *r = u->request;
         const struct slot_holder *h = s && s->holder && s->holder->broker == r->id ? s->holder : NULL;
 
-        if (!s || (h && strcmp(h->requested_by, u->requested_by) != 0))
+        if (!s || (h && (strcmp(h->requested_by, u->requested_by) != 0 || s->is_operators)))
                 on_drain(error, s, r);
         else
                 controller_drain_undo(admin_of(r)->env.controller, r->id, -1, on_drain, r);

@@ -171,6 +171,7 @@ struct drain_status {
         bool stale; /* D2: the request named an epoch older than the registration: nothing to do */
         bool zookeeper_available; /* false: the numbers are the last known and nothing moves (I16) */
         bool deadline_passed;
+        bool is_operators; /* `stepdown drain` has asked this controller for it */
         int32_t broker_id;
         int64_t broker_epoch; /* of the current registration, -1: not registered */
         int32_t controller_id, controller_epoch;

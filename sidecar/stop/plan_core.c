@@ -43,7 +43,8 @@ static const struct row {
                  "minutes."},
         [BY_PRESTOP] = {"prestop", LIMIT_STOPS, LOCAL | SIGNALS | UNATTENDED | BOUNDED},
         [BY_TURN] = {"turn", LIMIT_WITHDRAWS, SIGNALS, "`stepdown restart`",
-                     "It waits until Ctrl-C or its `--deadline`, and the broker keeps running."},
+                     "It waits until Ctrl-C or its `--deadline`, and the broker keeps running. With "
+                     "`deadline.policy: proceed`, it also gives up after 25 minutes without progress."},
         [BY_ROLL] = {"roll", LIMIT_WITHDRAWS, SIGNALS | BOUNDED | CAUTIOUS, "`stepdown roll`",
                      "The roll fails, and the broker keeps running."},
         [BY_ROLL_JOB] = {"roll_job", LIMIT_WITHDRAWS, SIGNALS | UNATTENDED | BOUNDED | CAUTIOUS},

@@ -23,15 +23,15 @@ class Restart(DrainCase):
         self.addCleanup(self.cluster.client, "topics", "delete", topic, "--bootstrap", self.cluster.bootstrap)
         self.cluster.wait_in_sync()
 
-    def begin(self, broker, *args, fails=False, record="last-stop.json", hook=False):
+    def begin(self, broker, *args, instead=None, record="last-stop.json", hook=False):
         folder = self.cluster[broker].dir
         systemctl = folder / "bin" / "systemctl"
         systemctl.parent.mkdir(exist_ok=True)
-        command = "false" if fails else f'{c.SUPPORT}/service --dir {self.cluster.dir} "$1" {broker}'
+        command = instead or f'{c.SUPPORT}/service --dir {self.cluster.dir} "$1" {broker}'
         exec_stop = (f"SERVICE_RESULT=success MAINPID={self.cluster[broker].pid()} "
                      f"{self.cluster.build}/sidecar/cli/stepdown drain --wait --restart --config {folder}/sidecar.yaml "
                      f"--result-file {folder}/hook.json")
-        systemctl.write_text(f'#!/bin/sh\n[ "$1" = restart ] && {exec_stop if hook else ":"}\nexec {command}\n')
+        systemctl.write_text(f'#!/bin/sh\n[ "$1" = restart ] && {exec_stop if hook else ":"}\n{command}\n')
         systemctl.chmod(0o755)
         process = self.enterContext(subprocess.Popen(
             [self.cluster.build / "sidecar/cli/stepdown", "restart", "--config", folder / "sidecar.yaml", *args],
@@ -82,20 +82,26 @@ class Restart(DrainCase):
 
     def test_a_failing_systemctl_is_no_unprotected_stop(self):
         before = self.cluster[1].pid()
-        self.assertIn("keeps running", self.assert_exits(self.begin(1, fails=True), 1))
+        self.assertIn("keeps running", self.assert_exits(self.begin(1, instead="false"), 1))
         self.assertEqual((self.cluster[1].pid(), self.drain_status(1)["state"]), (before, "none"))
 
     def test_a_restart_or_a_roll_that_fails_spares_an_operators_drain(self):
         self.assertEqual(self.drain(1, drain_id="earlier", requested_by="stepdown drain")[0], 200)
         self.addCleanup(self.undo, 1)
         self.wait_drained(1)
-        self.assert_exits(self.begin(1, fails=True), 1)
+        self.assert_exits(self.begin(1, instead="false"), 1)
         self.assertEqual(self.drain_status(1)["drain_id"], "earlier")
         roll = self.cluster.client("roll", "--config", self.cluster[1].dir / "sidecar.yaml", "--brokers", 1,
                                    "--degraded", "--host-command", "sh -c", "--restart", "false", "--verdict", "",
                                    "--state", self.cluster.dir / "spares.json", timeout=180)
         self.assertIn("returning it to service", roll.stdout + roll.stderr)
         self.assertEqual(self.drain_status(1)["drain_id"], "earlier")
+
+    def test_a_restart_that_gives_up_spares_a_drain_that_an_operator_has_joined(self):
+        join = f"{self.cluster.build}/sidecar/cli/stepdown drain --config {self.cluster[1].dir}/sidecar.yaml; false"
+        self.addCleanup(self.undo, 1)
+        self.assert_exits(self.begin(1, instead=join), 1)
+        self.assertNotEqual(self.drain_status(1)["state"], "none")
 
     def test_a_stop_without_its_own_record_is_not_called_protected(self):
         self.assert_exits(self.begin(1), 0)

@@ -60,6 +60,19 @@ class Roll(HostsCase):
         self.assertEqual(r.returncode, 69, r.stdout + r.stderr)
         self.assertIn("use systemctl start", r.stderr)
 
+    def test_a_waiting_restart_does_not_cancel_a_later_stop(self):
+        self.occupy_slot()
+        restart = self.in_background(1, "sh", "-c", "timeout 120 stepdown restart >/root/out 2>&1; echo $? >/root/rc")
+        out, status = self.cluster.root(1) / "root/out", self.cluster.root(1) / "root/rc"
+        c.wait_for("the restart waits", lambda: out.exists() and "Waiting" in out.read_text())
+        stop = self.in_background(1, "systemctl", "stop", "stepdown-broker")
+        self.addCleanup(self.systemctl, 1, "start", "stepdown-broker")
+        self.waiting(1)
+        self.free_slot()
+        self.join(restart)
+        self.join(stop)
+        self.assertEqual((status.read_text(), self.show(1, "ActiveState")), ("69\n", "inactive"), out.read_text())
+
     def test_a_stop_that_is_not_clean_ends_the_roll_once_the_broker_is_back(self):
         """The broker does not end on SIGTERM, and systemd kills it: the next one would go the same way."""
         controller = self.view()["controller"]

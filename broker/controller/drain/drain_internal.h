@@ -20,6 +20,7 @@ struct drain {
         enum stop_gap host_gap;   /* of the last ruling on its whole host */
         int64_t roll_call;        /* for which `shutdowns` wait; 0: none has begun */
         bool stop_gave_up;
+        bool is_operators;  /* see struct drain_status */
         bool overruled;     /* an operator has forced it */
         bool leaders_move;  /* followers wait: the last step found leaderships that can move */
         int32_t stopping;   /* replicas with slot.stopping */

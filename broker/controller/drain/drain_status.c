@@ -94,6 +94,7 @@ static void fill_drain(struct controller *c, const struct ctx_broker *b, struct 
         struct lists lists = {0};
 
         ret->state = d->state;
+        ret->is_operators = d->is_operators;
         (void)snprintf(ret->drain_id, sizeof(ret->drain_id), "%s", d->id);
         (void)snprintf(ret->reason, sizeof(ret->reason), "%s", d->reason);
         (void)snprintf(ret->requested_by, sizeof(ret->requested_by), "%s", d->requested_by);

@@ -103,6 +103,11 @@ static int exit_status(struct roll_record *record, int32_t id, int status)
         bool keeps_running =
                 status == CLI_RISK && b->phase == ROLL_WAITING && b->now.registered && !is_unprotected;
 
+        if (status == CLI_UNAVAILABLE)
+                return cli_fail(status, "restart", ROLL_OVERTAKEN_TEXT);
+        /* Ctrl-C cannot take back a stop that has begun. */
+        if (status == CLI_INCOMPLETE && is_unprotected && b->phase > ROLL_DRAINING)
+                return cli_fail(CLI_RISK, "restart", "the stop was unprotected");
         if (keeps_running && record->roll.trouble == ROLL_DRAIN_FAILED)
                 return cli_fail(CLI_INCOMPLETE, "restart",
                                 "the drain has not succeeded, so the broker keeps running");
@@ -150,6 +155,7 @@ static int restart(struct roll_options o, const struct sidecar_config *config, s
         o.hosts = "the local broker";
         o.hosts_text = host;
         o.line_key = force_line_key(target_file(&o.target, TARGET_HOOK), config);
+        o.unit = unit;
         o.record_file = config->result_file;
         r = roll_plan(&o, config, record);
         if (r != CLI_OK)

@@ -23,6 +23,7 @@ struct roll_options {
         int64_t probe_slack_ms, probe_ms;
         /* by commands on hosts */
         const char *host_command, *restart, *stop, *start, *between, *verdict;
+        const char *unit;        /* of this host's broker, if `is_local` */
         const char *record_file; /* this host's stop record, which replaces `verdict`; or NULL */
         /* by the pods of a StatefulSet */
         const char *statefulset, *namespace, *kube_server, *kube_token_file, *kube_ca_file;

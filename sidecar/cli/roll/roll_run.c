@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "base/clock.h"
 #include "base/fs.h"
+#include "base/json_get.h"
 #include "base/signals.h"
 #include "cli/roll/roll_backend.h"
 #include "cli/roll/roll_check.h"
@@ -25,6 +26,7 @@
 #include "cli/roll/roll_watch.h"
 #include "cli/roll/wait_news_core.h"
 #include "drain/forecaster.h"
+#include "host/unit.h"
 
 #define LOOK_MS          250
 #define REFRESH_MS       1000
@@ -48,9 +50,10 @@ struct run {
         struct roll_probe *probe; /* NULL without --probe */
         bool looking, stale;      /* a look is under way; it was begun before something ended */
         bool is_interrupted;
-        bool left;       /* told twice to stop */
-        int32_t checked; /* whose forecast is asked for */
-        char *saved;     /* what the file holds */
+        bool is_overtaken; /* see is_unit_stopped() */
+        bool left;         /* told twice to stop */
+        int32_t checked;   /* whose forecast is asked for */
+        char *saved;       /* what the file holds */
         enum roll_phase told[ROLL_BROKERS_MAX];
         enum roll_trouble told_trouble;
         bool told_failover;
@@ -386,10 +389,27 @@ static int perform(struct run *run, const struct roll_order *o)
 
 /* --- the circle --- */
 
+/* `systemctl restart` would cancel a stop that an operator has ordered while the restart was waiting. */
+static bool is_unit_stopped(const struct roll_options *o)
+{
+        json_auto_t *unit = NULL;
+        struct reason why;
+
+        return o->is_local && unit_load(o->unit, &unit, &why) == 0 &&
+               (json_has_text(unit, "ActiveState", "deactivating") ||
+                json_has_text(unit, "ActiveState", "inactive"));
+}
+
 static void obey(struct run *run, const struct roll_order *o)
 {
         int r = save(run);
 
+        if (o->job == ROLL_JOB_RESTART && is_unit_stopped(run->setup->options)) {
+                run->is_overtaken = true;
+                roll_drains_abandon(run->drains, o->id);
+                on_done(o->id, o->job, ROLL_HARM, "", run);
+                return;
+        }
         if (r < 0 && run->record->roll.state == ROLL_GOING) {
                 tell(run, ROLL_UNKNOWN,
                      "cannot write the state file: the rolling restart would not be resumable");
@@ -620,6 +640,8 @@ static int exit_status(const struct run *run)
 {
         if (run->record->roll.state == ROLL_ABORTED && run->setup->options->abort)
                 return CLI_OK; /* that is what was asked for */
+        if (run->is_overtaken)
+                return CLI_UNAVAILABLE;
         if (run->left || run->record->roll.state == ROLL_ABORTED)
                 return CLI_INCOMPLETE;
         return run->record->roll.state == ROLL_COMPLETE ? CLI_OK : CLI_RISK;

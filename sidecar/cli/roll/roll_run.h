@@ -9,6 +9,9 @@
 
 #define PROBE_TOPIC "__stepdown-probe"
 
+/* Why the restart of this host's broker ends with CLI_UNAVAILABLE. */
+#define ROLL_OVERTAKEN_TEXT "another command has stopped the unit meanwhile, so it is not restarted"
+
 struct roll_setup {
         const struct roll_options *options;
         const struct sidecar_config *config;
