@@ -58,7 +58,7 @@ static int apply(const struct acl_source *from, struct buf *list, bool present, 
                         for (size_t i = 0; i < patterns[k].n; i++, first++)
                                 *changes[first].error_code =
                                         record_error(results[k], changes[first].error_message);
-                from->keep_up(from->userdata);
+                from->keep_up.fn(from->keep_up.userdata);
         }
         return 0;
 }

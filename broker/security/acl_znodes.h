@@ -3,6 +3,7 @@
 
 #include "auth/acl.h"
 #include "mirror/mirror_core.h"
+#include "security/records.h"
 #include "wire/delete_acls.h"
 #include "wire/describe_acls.h"
 
@@ -26,9 +27,7 @@ struct acl_source {
         struct zk_admin *z;
         const struct acl_set *set; /* it has every change from before the request, unless `error` is set */
         int error;
-        /* Between two writes, so that a long request delays no revocation. It may change `set`. */
-        void (*keep_up)(void *userdata);
-        void *userdata;
+        struct between_writes keep_up; /* it may change `set` */
 };
 
 /* These report failures in the response, which points into @a, and return only -ENOMEM. */

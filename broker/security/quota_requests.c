@@ -157,7 +157,8 @@ int quotas_list_results(const struct alter_client_quotas_request *req, int16_t e
         return 0;
 }
 
-int quotas_alter(struct zk_admin *z, const struct alter_client_quotas_request *req, struct arena *a,
+int quotas_alter(struct zk_admin *z, struct between_writes keep_up,
+                 const struct alter_client_quotas_request *req, struct arena *a,
                  struct alter_client_quotas_response *res)
 {
         int r = quotas_list_results(req, KAFKA_INVALID_REQUEST, a, res);
@@ -177,6 +178,8 @@ int quotas_alter(struct zk_admin *z, const struct alter_client_quotas_request *r
                         out->error_code =
                                 record_error(req->validate_only ? 0 : quota_store(z, &entity, change),
                                              &out->error_message);
+                if (keep_up.fn)
+                        keep_up.fn(keep_up.userdata);
         }
         return r;
 }

@@ -16,6 +16,12 @@ struct records {
         size_t n;
 };
 
+/* Called between two writes of a request, so that a long one delays no revocation. `fn` may be NULL. */
+struct between_writes {
+        void (*fn)(void *userdata);
+        void *userdata;
+};
+
 struct records_source {
         struct zk_admin *z; /* used only without a cache */
         const struct mirror_core *cache;

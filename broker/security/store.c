@@ -276,7 +276,7 @@ static void keep_up(void *userdata)
 
 static int answer_acls(struct security_store *s, struct security_request *q, struct arena *scratch)
 {
-        struct acl_source from = {.z = s->admin, .set = &s->acls, .keep_up = keep_up, .userdata = s};
+        struct acl_source from = {.z = s->admin, .set = &s->acls, .keep_up = {keep_up, s}};
 
         /* A client must see what it has just written through another broker. */
         from.error = load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded, true);
@@ -302,9 +302,11 @@ static int answer(struct security_store *s, struct security_request *q, struct a
         case KEY_DESCRIBE_CLIENT_QUOTAS:
                 return quotas_describe(&s->quotas, s->quotas_error, q->body, scratch, q->response);
         case KEY_ALTER_CLIENT_QUOTAS:
-                return quotas_alter(s->admin, q->body, scratch, q->response);
+                return quotas_alter(s->admin, (struct between_writes){keep_up, s}, q->body, scratch,
+                                    q->response);
         default:
-                return users_alter(s->admin, q->body, scratch, q->response);
+                return users_alter(s->admin, (struct between_writes){keep_up, s}, q->body, scratch,
+                                   q->response);
         }
 }
 

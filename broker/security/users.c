@@ -196,7 +196,8 @@ static int store(struct zk_admin *z, struct wire_str name, const struct user_cha
         return record_change_config(z, (struct record_change){.path = path, .edit = edit, .userdata = c});
 }
 
-int users_alter(struct zk_admin *z, const struct alter_user_scram_credentials_request *req, struct arena *a,
+int users_alter(struct zk_admin *z, struct between_writes keep_up,
+                const struct alter_user_scram_credentials_request *req, struct arena *a,
                 struct alter_user_scram_credentials_response *res)
 {
         int32_t n = req->deletions.n + req->upsertions.n;
@@ -213,6 +214,8 @@ int users_alter(struct zk_admin *z, const struct alter_user_scram_credentials_re
                                 out->error_code = plan(change_at(req, k), &c, &out->error_message);
                 if (out->error_code == KAFKA_NONE)
                         out->error_code = record_error(store(z, out->user, &c), &out->error_message);
+                if (keep_up.fn)
+                        keep_up.fn(keep_up.userdata);
         }
         return r;
 }

@@ -22,7 +22,8 @@ char *users_encode_name(struct wire_str name, char *out);
 /* These report failures in the response and return only -ENOMEM. @error: why @users is not current. */
 int users_describe(json_t *users, int error, const struct describe_user_scram_credentials_request *req,
                    struct arena *a, struct describe_user_scram_credentials_response *res) must_check;
-int users_alter(struct zk_admin *z, const struct alter_user_scram_credentials_request *req, struct arena *a,
+int users_alter(struct zk_admin *z, struct between_writes keep_up,
+                const struct alter_user_scram_credentials_request *req, struct arena *a,
                 struct alter_user_scram_credentials_response *res) must_check;
 /* One result with @error for each distinct user of @req. */
 int users_list_results(const struct alter_user_scram_credentials_request *req, int16_t error, struct arena *a,
