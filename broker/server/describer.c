@@ -15,7 +15,7 @@ struct describer {
         struct loop *loop;
         struct loop_timer *timer;
         struct list arrived; /* of struct describe_configs_call: since the last look at ZooKeeper */
-        struct list ready;   /* the same: before it; the smallest first */
+        struct list ready;   /* the same: before it, and too large to have been answered at once */
         struct mirror_sync sync;
 };
 
@@ -67,28 +67,6 @@ static void forget_unknown(struct mirror_core *c, void *userdata)
         }
 }
 
-static void make_ready(struct describer *d, struct describe_configs_call *call)
-{
-        struct list *at = d->ready.prev;
-
-        while (at != &d->ready && call_at(at)->request->resources.n > call->request->resources.n)
-                at = at->prev;
-        list_remove(&call->link);
-        list_insert_after_(at, &call->link);
-}
-
-static void look_at_zookeeper(struct describer *d)
-{
-        int r;
-
-        d->sync = (struct mirror_sync){.forget = forget_unknown, .userdata = d};
-        r = mirror_sync(d->server->mirror, &d->sync);
-        list_for_each_safe (it, next, &d->arrived) {
-                call_at(it)->sync_error = r;
-                make_ready(d, call_at(it));
-        }
-}
-
 static void answer(struct describer *d, struct describe_configs_call *call)
 {
         struct describe_configs_response res = {0};
@@ -99,7 +77,24 @@ static void answer(struct describer *d, struct describe_configs_call *call)
         call->done(is_built ? &res : NULL, call->userdata);
 }
 
-/* One request per turn, so that a small one that arrives meanwhile is next. */
+static void look_at_zookeeper(struct describer *d)
+{
+        int r;
+
+        d->sync = (struct mirror_sync){.forget = forget_unknown, .userdata = d};
+        r = mirror_sync(d->server->mirror, &d->sync);
+        list_for_each_safe (it, next, &d->arrived) {
+                call_at(it)->sync_error = r;
+                if (call_at(it)->request->resources.n <= SMALL_RESOURCES) {
+                        answer(d, call_at(it));
+                } else {
+                        list_remove(it);
+                        list_push_back(&d->ready, it);
+                }
+        }
+}
+
+/* Each turn answers every small request and the oldest large one, so that neither kind starves the other. */
 static int on_timer(struct loop *l, void *userdata)
 {
         struct describer *d = userdata;
@@ -112,7 +107,7 @@ static int on_timer(struct loop *l, void *userdata)
         if (list_empty(&d->ready))
                 return 0;
         first = call_at(d->ready.next);
-        must_wait = first->request->resources.n > SMALL_RESOURCES && net_response_room(first->net) == 0;
+        must_wait = net_response_room(first->net) == 0;
         if (!must_wait)
                 answer(d, first);
         if (!list_empty(&d->ready))

@@ -1,8 +1,8 @@
 /* Serves DescribeConfigs on a thread of its own, so that no number of such requests delays the controller.
  *
  * The waiting requests share one look at ZooKeeper, after which the mirror has every change that a client
- * could have seen acknowledged. The smallest request goes first. A large one waits while unsent responses
- * fill their budget, and only one is built at a time. Any thread. */
+ * could have seen acknowledged. Small requests are answered at once. Large ones take turns, and wait while
+ * unsent responses fill their budget. Any thread. */
 #pragma once
 
 #include "server/server_internal.h"
