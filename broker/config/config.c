@@ -53,15 +53,15 @@ static const struct config_row rows[] = {
          .help = "Advertised host:port of the admin listener; empty: admin.listener, with the host of "
                  "advertised.listeners if it has none."},
         {"admin.token.file", CONFIG_STRING, AT(admin_token_file), "",
-         .help = "File with the bearer token required for write requests; empty: no token. SIGHUP reloads it "
+         .help = "File with the bearer token that write requests need, and with an authorizer queries too; "
+                 "empty: no token. SIGHUP reloads it "
                  "and the admin.tls.* files."},
         {"admin.tls.cert.file", CONFIG_STRING, AT(admin_tls_cert_file), "",
          .help = "PEM certificate chain of the admin listener; if set, the listener requires TLS."},
         {"admin.tls.key.file", CONFIG_STRING, AT(admin_tls_key_file), "",
          .help = "PEM key of that certificate, without a passphrase."},
         {"admin.tls.client.ca.file", CONFIG_STRING, AT(admin_tls_client_ca_file), "",
-         .help = "PEM CA certificates. Clients with a certificate signed by these CAs need no token for "
-                 "write requests."},
+         .help = "PEM CA certificates. Clients with a certificate signed by these CAs need no token."},
         {"log.dirs", CONFIG_STRING, AT(log_dirs), "/var/lib/stepdown-broker/data",
          .help = "Comma-separated log directories. If one fails, its partitions fail over to other brokers "
                  "and the rest stay online."},

@@ -267,17 +267,33 @@ static int drop_host_settings(const char *verb, const struct sidecar_config *fil
         return r;
 }
 
-/* A query sends the token only after a broker has asked for it, and never to another cluster. */
-static int offer_token(const struct sidecar_config *file, struct target *t)
+static int take_if_readable(char **setting, const char *path)
+{
+        if ((*setting)[0] || access(path, R_OK) < 0)
+                return 0;
+        free(*setting);
+        *setting = strdup(path);
+        return *setting ? 0 : -ENOMEM;
+}
+
+/* A query sends the token only after a broker has asked for it. It uses the host's credentials only with
+ * proof that the broker is of the host's cluster. */
+static int offer_credentials(const struct sidecar_config *file, struct target *t)
 {
         const char *given = variable(SIDECAR_ENV_PREFIX "ADMIN_TOKEN_FILE");
-        const char *path = given ?: file->filled ? file->admin_token_file : "";
+        struct sidecar_config *c = &t->config;
+        bool has_token = !given && file->filled && access(file->admin_token_file, R_OK) == 0;
+        bool has_key = file->filled && !c->admin_cert_file[0] && access(file->admin_key_file, R_OK) == 0;
+        int r = given ? take_if_readable(&c->admin_token_file, given) : 0;
 
-        if (access(path, R_OK) < 0 || (t->named && !given && match_host(file, t) == CLUSTER_OTHER))
-                return 0;
-        free(t->config.admin_token_file);
-        t->config.admin_token_file = strdup(path);
-        return t->config.admin_token_file ? 0 : -ENOMEM;
+        if (r < 0 || !(has_token || has_key) || (t->named && match_host(file, t) != CLUSTER_SAME))
+                return r;
+        if (has_token)
+                r = take_if_readable(&c->admin_token_file, file->admin_token_file);
+        if (r == 0 && has_key)
+                r = take_if_readable(&c->admin_cert_file, file->admin_cert_file)
+                            ?: take_if_readable(&c->admin_key_file, file->admin_key_file);
+        return r;
 }
 
 static int check_flags(const char *verb, const struct admin_target *flags, const struct sidecar_config *file,
@@ -330,7 +346,7 @@ int target_load(const char *verb, const struct admin_target *flags, enum target_
                 ret->needs_broker |= ret->first_is_broker;
         if (ret->named && has_host_settings && drop_host_settings(verb, &file, ret) < 0)
                 return -EINVAL;
-        return anonymous ? offer_token(&file, ret) : 0;
+        return anonymous ? offer_credentials(&file, ret) : 0;
 }
 
 int target_open(const char *verb, const struct admin_target *flags, enum target_use use, struct target *ret)
