@@ -50,10 +50,11 @@ struct run {
         struct roll_probe *probe; /* NULL without --probe */
         bool looking, stale;      /* a look is under way; it was begun before something ended */
         bool is_interrupted;
-        bool is_overtaken; /* see is_unit_stopped() */
-        bool left;         /* told twice to stop */
-        int32_t checked;   /* whose forecast is asked for */
-        char *saved;       /* what the file holds */
+        bool has_restarted; /* the restart command has run */
+        bool is_overtaken;  /* see is_unit_stopped() */
+        bool left;          /* told twice to stop */
+        int32_t checked;    /* whose forecast is asked for */
+        char *saved;        /* what the file holds */
         enum roll_phase told[ROLL_BROKERS_MAX];
         enum roll_trouble told_trouble;
         bool told_failover;
@@ -389,7 +390,8 @@ static int perform(struct run *run, const struct roll_order *o)
 
 /* --- the circle --- */
 
-/* `systemctl restart` would cancel a stop that an operator has ordered while the restart was waiting. */
+/* `systemctl restart` would cancel a stop that an operator has ordered while the restart was waiting. And no
+ * drain of a stopped broker succeeds. */
 static bool is_unit_stopped(const struct roll_options *o)
 {
         json_auto_t *unit = NULL;
@@ -397,19 +399,22 @@ static bool is_unit_stopped(const struct roll_options *o)
 
         return o->is_local && unit_load(o->unit, &unit, &why) == 0 &&
                (json_has_text(unit, "ActiveState", "deactivating") ||
-                json_has_text(unit, "ActiveState", "inactive"));
+                json_has_text(unit, "ActiveState", "inactive") ||
+                json_has_text(unit, "ActiveState", "failed"));
 }
 
 static void obey(struct run *run, const struct roll_order *o)
 {
         int r = save(run);
 
-        if (o->job == ROLL_JOB_RESTART && is_unit_stopped(run->setup->options)) {
+        if ((o->job == ROLL_JOB_RESTART || o->job == ROLL_JOB_DRAIN) && !run->has_restarted &&
+            is_unit_stopped(run->setup->options)) {
                 run->is_overtaken = true;
                 roll_drains_abandon(run->drains, o->id);
                 on_done(o->id, o->job, ROLL_HARM, "", run);
                 return;
         }
+        run->has_restarted |= o->job == ROLL_JOB_RESTART;
         if (r < 0 && run->record->roll.state == ROLL_GOING) {
                 tell(run, ROLL_UNKNOWN,
                      "cannot write the state file: the rolling restart would not be resumable");
