@@ -154,6 +154,16 @@ class TargetTest(SidecarCase):
                 sent = {r["token"] for r in self.requests(cluster, "/v1/")[before:]}
                 self.assertEqual(sent, {None} | tokens, (command, result))
 
+    def test_a_query_sends_the_hosts_token_only_with_proof_of_the_cluster(self):
+        (self.etc / "token").write_text("secret\n")
+        self.fake(servers=[{"role": "controller", "cluster_id": "local", "closed": True}])
+        closed = f"http://127.0.0.1:{self.ports[0]}"
+        del self.env["STEPDOWN_SIDECAR_ADMIN_ENDPOINTS"]
+        for own, tokens in ((f"http://{CLOSED}", {None}), (self.local, {None, "Bearer secret"})):
+            self.configure(f"admin.endpoints: {own}\nadmin.token.file: /etc/token\n")
+            result = self.tool("cluster", "--endpoints", closed)
+            self.assertEqual({r["token"] for r in self.requests(closed, "/v1/")}, tokens, result)
+
     def test_flags_come_before_the_environment_and_that_before_the_file(self):
         def found(*flags, **env):
             return json.loads(self.succeed("cluster", "--json", *flags, **env))["cluster_id"]
