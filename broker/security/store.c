@@ -88,15 +88,13 @@ static const char *deletion_key(const char *user, enum sasl_mechanism m, char ou
 }
 
 /* Under the lock. Out of memory, the user's absence still closes its connections. */
-static void note_deletions(struct security_store *s, const char *user, const json_t *before,
-                           const json_t *now)
+static void note_deletions(struct security_store *s, const char *user, json_t *before, json_t *now)
 {
         char key[RECORD_PATH_SIZE];
 
         s->deletions = s->deletions ?: json_object();
         for (enum sasl_mechanism m = SASL_SCRAM_SHA_256; m <= SASL_SCRAM_SHA_512; m++)
-                if (json_object_get(before, sasl_mechanism_names[m]) &&
-                    !json_object_get(now, sasl_mechanism_names[m]))
+                if (users_may_have_deleted(before, now, m))
                         (void)json_object_set_new_nocheck(s->deletions, deletion_key(user, m, key),
                                                           json_integer(s->users_version));
 }

@@ -8,6 +8,8 @@
 #include "wire/error.h"
 #include "zk/znode.h"
 
+#define VERSION_KEY "" /* the znode's version, among the loaded settings of a user */
+
 void users_decode_name(char *znode_name)
 {
         char *to = znode_name;
@@ -45,10 +47,33 @@ int users_load(struct records_source from, json_t **ret)
                 json_t *settings = json_object_get(root, "config");
 
                 users_decode_name(all.names[i]);
+                if (json_is_object(settings) &&
+                    json_object_set_new(settings, VERSION_KEY, json_integer(all.values[i].version)) < 0)
+                        return -ENOMEM;
                 if (json_object_set_nocheck(*ret, all.names[i], settings ?: json_null()) < 0)
                         r = -ENOMEM;
         }
         return r;
+}
+
+bool users_may_have_deleted(json_t *before, json_t *now, enum sasl_mechanism m)
+{
+        const json_t *old = json_object_get(before, sasl_mechanism_names[m]);
+        const json_t *current = json_object_get(now, sasl_mechanism_names[m]);
+        json_int_t writes = json_integer_value(json_object_get(now, VERSION_KEY)) -
+                            json_integer_value(json_object_get(before, VERSION_KEY));
+
+        if (!old || json_equal(old, current))
+                return false;
+        if (!current || writes <= 0)
+                return true;
+        for (void *it = json_object_iter(now); it; it = json_object_iter_next(now, it)) {
+                const char *key = json_object_iter_key(it);
+
+                writes -= strcmp(key, VERSION_KEY) != 0 &&
+                          !json_equal(json_object_iter_value(it), json_object_get(before, key));
+        }
+        return writes > 0;
 }
 
 bool users_find(const json_t *users, struct wire_str name, enum sasl_mechanism m,

@@ -19,6 +19,11 @@ void users_decode_name(char *znode_name); /* in place */
 /* Percent-encodes as Kafka does, into at most 3 * name.len + 1 bytes. Returns the end of the text. */
 char *users_encode_name(struct wire_str name, char *out);
 
+/* Whether a user's credential is gone, or may have been gone between two loads of its settings. That is so if
+ * it has changed and the znode has had more writes than the new values explain. A new password alone is no
+ * deletion. */
+bool users_may_have_deleted(json_t *before, json_t *now, enum sasl_mechanism m);
+
 /* These report failures in the response and return only -ENOMEM. @error: why @users is not current. */
 int users_describe(json_t *users, int error, const struct describe_user_scram_credentials_request *req,
                    struct arena *a, struct describe_user_scram_credentials_response *res) must_check;

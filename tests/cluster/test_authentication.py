@@ -99,9 +99,12 @@ class Logins(ClusterCase):
         produce("before")
         (leaver, _), (_, stayer_output) = consumer_of("leaver"), consumer_of("stayer")
         leaver.send_signal(signal.SIGSTOP)  # its connection is idle until the user exists again
-        self.cluster.must("users", "delete", "leaver")
+        self.cluster[1].freeze()  # and the broker never sees the user absent
         (self.dir / "other").write_text("another password")
-        self.cluster.must("users", "set", "leaver", "--password-file", self.dir / "other")
+        for command in ("delete", "leaver"), *(("set", user, "--password-file", self.dir / "other")
+                                               for user in ("leaver", "stayer")):
+            self.cluster.client("users", *command, "--zookeeper", self.cluster.zookeeper, check=True)
+        self.cluster[1].signal(signal.SIGCONT)
         leaver.send_signal(signal.SIGCONT)
         self.assertNotEqual(leaver.wait(90), 0)
         produce("after")
