@@ -73,11 +73,28 @@ static bool keeps_more(const char *key, const char *value, const char *other)
         return safety_of(key, value) > safety_of(key, other);
 }
 
+static const char *entry_of(const char *broker, const char *key, char out[ENTRY_SIZE])
+{
+        (void)snprintf(out, ENTRY_SIZE, "%.11s/%s", broker, key);
+        return out;
+}
+
+static const char *own_entry(const struct broker_config *file, const char *key, char out[ENTRY_SIZE])
+{
+        char broker[12];
+
+        (void)snprintf(broker, sizeof(broker), "%d", file->broker_id);
+        return entry_of(broker, key, out);
+}
+
 /* A file with two keys for the retention has lost the one that counted. The other is no new decision. */
 static bool has_uncovered_synonym(const struct broker_config *file, const struct znode_config *stored)
 {
+        char entry[ENTRY_SIZE];
         const char *before =
-                file->retention_synonym ? znode_config_get(stored, file->retention_synonym) : NULL;
+                file->retention_synonym
+                        ? znode_config_get(stored, own_entry(file, file->retention_synonym, entry))
+                        : NULL;
         const char *kept = znode_config_get(stored, RETENTION);
         char synonym[TEXT_SIZE], own[TEXT_SIZE];
 
@@ -97,9 +114,15 @@ static bool is_explicit(const struct broker_config *file, const struct znode_con
 const char *remembered_value(const struct broker_config *file, const struct znode_config *stored,
                              const char *key)
 {
+        char broker[12], entry[ENTRY_SIZE];
+
         /* A later release may remember more keys than this one can apply. */
         if (!find_key(wire_str(key)) || strcmp(key, AUTHORIZER) == 0 || is_explicit(file, stored, key))
                 return NULL;
+        (void)snprintf(broker, sizeof(broker), "%d", file->broker_id);
+        /* Each policy deletes records that the other keeps, so only a new broker takes another's. */
+        if (strcmp(key, POLICY) == 0 && znode_config_get(stored, broker))
+                key = own_entry(file, POLICY, entry);
         return znode_config_get(stored, key);
 }
 
@@ -165,12 +188,6 @@ static int update(struct znode_config *z, const char *key, const char *value)
         return value && put(z, key, value) < 0 ? -ENOMEM : 1;
 }
 
-static const char *entry_of(const char *broker, const char *key, char out[ENTRY_SIZE])
-{
-        (void)snprintf(out, ENTRY_SIZE, "%.11s/%s", broker, key);
-        return out;
-}
-
 static bool names_broker(const struct znode_config_entry *e)
 {
         return e->key[strspn(e->key, "0123456789")] == '\0';
@@ -180,7 +197,7 @@ static bool names_broker(const struct znode_config_entry *e)
 static const char *choose_value(const struct znode_config *stored, const char *key)
 {
         const char *best = NULL;
-        bool some_use_default = false;
+        bool some_use_default = false, differ = false;
         char entry[ENTRY_SIZE];
 
         for (const struct znode_config_entry *e = stored->entries; e < stored->entries + stored->n; e++) {
@@ -188,14 +205,32 @@ static const char *choose_value(const struct znode_config *stored, const char *k
                         names_broker(e) ? znode_config_get(stored, entry_of(e->key, key, entry)) : NULL;
 
                 some_use_default |= names_broker(e) && !value;
+                differ |= value && best && safety_of(key, value) != safety_of(key, best);
                 if (value && (!best || keeps_more(key, value, best)))
                         best = value;
         }
-        if (!best || !some_use_default)
-                return best;
-        /* Compaction deletes records too, which a broker with the default policy has promised to keep. */
-        return strcmp(key, POLICY) != 0 && keeps_more(key, best, broker_config_row(key)->default_text) ? best
-                                                                                                       : NULL;
+        /* No policy keeps most, so the cluster's changes only when all brokers agree. */
+        if (strcmp(key, POLICY) == 0 && (differ || some_use_default))
+                return znode_config_get(stored, key);
+        return best && some_use_default && !keeps_more(key, best, broker_config_row(key)->default_text)
+                       ? NULL
+                       : best;
+}
+
+/* Brokers that lack the key adopt a value that keeps more, and users then rely on it. So it becomes the last
+ * value of each, and the broker that has brought it cannot take it away. */
+static int settle_value(struct znode_config *stored, const char *key)
+{
+        const char *chosen = choose_value(stored, key), *old = znode_config_get(stored, key);
+        bool rises = chosen && strcmp(key, POLICY) != 0 && (!old || keeps_more(key, chosen, old));
+        int changed = update(stored, key, chosen);
+        char entry[ENTRY_SIZE];
+
+        for (size_t i = 0; rises && changed >= 0 && i < stored->n; i++)
+                if (names_broker(&stored->entries[i]))
+                        changed |= update(stored, entry_of(stored->entries[i].key, key, entry),
+                                          znode_config_get(stored, key));
+        return changed;
 }
 
 /* @given: the file's value of each key, or NULL. Returns whether @stored has changed, or -ENOMEM. */
@@ -218,15 +253,16 @@ static int take_broker(struct znode_config *stored, const char *broker,
                 if (value)
                         changed |= update(stored, entry_of(broker, keys[i], entry), value);
                 if (changed >= 0)
-                        changed |= update(stored, keys[i], choose_value(stored, keys[i]));
+                        changed |= settle_value(stored, keys[i]);
         }
         return changed < 0 ? -ENOMEM : changed;
 }
 
-int remembered_take_file(struct znode_config *stored, const struct broker_config *file, bool replaces)
+int remembered_take_file(struct znode_config *stored, const struct broker_config *file)
 {
         char broker[12], texts[ARRAY_SIZE(keys)][TEXT_SIZE];
         const char *given[ARRAY_SIZE(keys)];
+        const char *decisive = has_uncovered_synonym(file, stored) ? NULL : file->retention_synonym;
         int changed;
 
         for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
@@ -235,13 +271,13 @@ int remembered_take_file(struct znode_config *stored, const struct broker_config
         }
         (void)snprintf(broker, sizeof(broker), "%d", file->broker_id);
         changed = take_broker(stored, broker, given, !znode_config_get(stored, broker));
-        /* The synonyms come last, because their old values tell whether the retention is explicit. */
         for (size_t i = 0; changed >= 0 && i < ARRAY_SIZE(synonyms); i++) {
                 const struct config_row *row = broker_config_row(synonyms[i].name);
+                bool is_covered = broker_config_is_given(file, row) && strcmp(decisive ?: "", row->key) != 0;
+                char entry[ENTRY_SIZE];
 
                 (void)config_row_text(row, file, texts[0], TEXT_SIZE);
-                if (broker_config_is_given(file, row) && (replaces || !znode_config_get(stored, row->key)))
-                        changed |= update(stored, row->key, texts[0]);
+                changed |= update(stored, own_entry(file, row->key, entry), is_covered ? texts[0] : NULL);
         }
         return changed < 0 ? -ENOMEM : changed;
 }

@@ -3,10 +3,11 @@
  * They are stored as text in ZNODE_REMEMBERED, in the format of a broker's dynamic settings. A broker's file
  * overrides them, and a dynamic setting overrides both and is never remembered. So each broker applies its
  * own explicit value, and a broker without one applies the cluster's: the value that keeps most among those
- * that the brokers last had, counting the default for one that never had any. The entries are:
+ * that the brokers last had, counting the default for one that never had any. The cleanup policy has no
+ * such order, so each broker keeps its own. The entries are:
  *
  *   KEY      the cluster's value      ID       "": that broker has started
- *   ID/KEY   that broker's last value */
+ *   ID/KEY   that broker's last value; for a synonym, only while another key overrides it */
 #pragma once
 
 #include "config/config.h"
@@ -24,10 +25,8 @@ int64_t remembered_number(const struct broker_config *file, const struct znode_c
 /* The authorizer is never applied in place of the file's, because it needs the file's super.users. */
 bool remembered_lacks_authorizer(const struct broker_config *file, const struct znode_config *stored);
 
-/* Puts the file's explicit values into @stored, and its synonyms over existing ones only if @replaces.
- * Returns whether that has changed anything, or -ENOMEM. */
-int remembered_take_file(struct znode_config *stored, const struct broker_config *file, bool replaces)
-        must_check;
+/* Puts the file's explicit values into @stored. Returns whether that has changed anything, or -ENOMEM. */
+int remembered_take_file(struct znode_config *stored, const struct broker_config *file) must_check;
 /* Puts the explicit values of another broker's file into @stored, from its response with synonyms.
  * -ENOMEM. */
 int remembered_take_peer(struct znode_config *stored, const struct describe_configs_response_result *peer)

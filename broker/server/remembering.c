@@ -20,7 +20,7 @@ struct remembering {
         struct slog_gate warnings;
         int n_failures;
         int64_t patient_until_ms; /* for the other brokers; 0: it has not begun to wait */
-        bool is_due, is_busy, has_stored;
+        bool is_due, is_busy;
 
         struct znode_config values; /* of this attempt, as are the rest */
         int32_t version;            /* of the znode; -1: it is missing */
@@ -53,7 +53,6 @@ static void fail(struct remembering *m, const char *step, int r)
 static void finish(struct remembering *m)
 {
         m->is_due = m->is_busy = false;
-        m->has_stored = true;
         m->n_failures = 0;
         loop_timer_arm(m->timer, 0, 0); /* a callback cannot close the connections */
 }
@@ -80,7 +79,7 @@ static void write_values(struct remembering *m)
                                .version = m->version},
                               {.type = ZK_OP_CREATE_SEQUENTIAL, .path = ZNODE_CONFIG_CHANGE_PREFIX}};
         struct server *s = m->server;
-        int n_changed = remembered_take_file(&m->values, s->config, !m->has_stored);
+        int n_changed = remembered_take_file(&m->values, s->config);
 
         if (n_changed == 0 && m->version >= 0) {
                 finish(m);

@@ -216,25 +216,27 @@ class Omissions(DefaultsCase):
     def test_a_synonym_that_a_lost_key_uncovers_is_no_new_value(self):
         one = self.cluster[1]
         self.restart(one, {"log.retention.ms": -1, "log.retention.hours": 168})
-        c.wait_for("both are remembered", lambda: self.remembered().get("log.retention.hours") == "168")
+        c.wait_for("both are remembered", lambda: self.remembered().get("1/log.retention.hours") == "168")
         self.restart(one, {"log.retention.ms": None})
         self.assertEqual(self.retention(one), "-1")
         self.restart(one, {"log.retention.hours": 24})
         c.wait_for("a new value counts", lambda: self.retention(one) == "86400000")
+
+    def test_the_same_new_value_counts_on_every_broker(self):
+        for broker in self.cluster.brokers:
+            self.restart(broker, {"log.retention.hours": 24})
+            c.wait_for("it is stored", lambda b=broker: self.remembered()[f"{b.id}/log.retention.ms"] == "86400000")
+            self.assertEqual(self.retention(broker), "86400000")
 
     def test_the_first_broker_to_remember_asks_the_others(self):
         """As after an upgrade: the znode has never existed for broker 1, and only broker 2's file has the key."""
         one = self.cluster[1]
         self.create("ledger", "--replica-assignment-list", "2")
         one.stop()
+        (one.dir / "data/.stepdown_metadata").unlink()  # it would restore the znode
+        reconfigure(one, dict.fromkeys(self.KEYS))
+        self.cluster[2].kill(missed=True)
         with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
-            zk.set(REMEMBERED, b'{"version":1,"config":{}}')
-            reconfigure(one, dict.fromkeys(self.KEYS))
-            self.command("configs", "alter", "--broker-defaults", "--add-config", "message.max.bytes=1000000")
-            one.start()
-            c.wait_for("it has the default", lambda: self.retention(one) == "604800000")
-            one.stop()
-            self.cluster[2].kill(missed=True)
             zk.delete(REMEMBERED)
         one.start()
         c.wait_for("it waits", lambda: "waiting for the brokers that are offline" in one.log)

@@ -34,9 +34,6 @@ static void one_file_takes_nothing_from_the_brokers_that_lack_the_key(void **sta
                 {"min.insync.replicas", NULL, "3", "3"},
                 {"default.replication.factor", NULL, "1", NULL},
                 {"default.replication.factor", "1", "1", "1"},
-                {"log.cleanup.policy", NULL, "compact", NULL},
-                {"log.cleanup.policy", "compact", "delete", "compact"},
-                {"log.cleanup.policy", "delete", "compact,delete", "delete"},
                 {"delete.topic.enable", NULL, "false", "false"},
                 {"delete.topic.enable", "false", "true", "false"},
                 {"log.flush.interval.messages", "1", "1000", "1"},
@@ -54,10 +51,44 @@ static void one_file_takes_nothing_from_the_brokers_that_lack_the_key(void **sta
         }
 }
 
+static void a_broker_cannot_take_back_what_the_others_have_adopted(void **state)
+{
+        cleanup_with(znode_config_done) struct znode_config stored = {0};
+        const char *key = "log.retention.ms";
+
+        (void)state;
+        take(&stored, "1", key, NULL);
+        take(&stored, "2", key, "-1");
+        take(&stored, "2", key, "1000");
+        assert_string_equal(znode_config_get(&stored, key), "-1");
+        take(&stored, "1", key, "1000");
+        assert_string_equal(znode_config_get(&stored, key), "1000");
+}
+
+static void each_broker_keeps_its_own_cleanup_policy(void **state)
+{
+        static const char *const policies[] = {"delete", "compact", NULL, "compact,delete"};
+        cleanup_with(znode_config_done) struct znode_config stored = {0};
+        const char *key = "log.cleanup.policy";
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(policies); i++)
+                take(&stored, (char[]){(char)('0' + i), '\0'}, key, policies[i]);
+        for (size_t i = 0; i <= ARRAY_SIZE(policies); i++) {
+                const struct broker_config file = {.broker_id = (int32_t)i};
+
+                /* The last one is new, and takes the policy from before the disagreement. */
+                assert_string_equal(remembered_value(&file, &stored, key) ?: "none",
+                                    policies[i % ARRAY_SIZE(policies)] ?: "none");
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(one_file_takes_nothing_from_the_brokers_that_lack_the_key),
+                cmocka_unit_test(a_broker_cannot_take_back_what_the_others_have_adopted),
+                cmocka_unit_test(each_broker_keeps_its_own_cleanup_policy),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
