@@ -259,7 +259,6 @@ int leader_begin(struct leader *l, const struct leader_start *s, struct leader_e
                 .durable_end = s->leo,
                 .proposal = l->proposal + 1, /* answers to the old epoch's proposals match nothing */
                 .replicas = replicas,
-                .links = s->links,
                 .n_replicas = n,
         };
         maybe_advance_hw(l, s->now_ms, ret); /* KAFKA-420: with ISR = {self} nothing else would move it */
@@ -418,21 +417,13 @@ static int32_t count_faster(const struct leader *l, const struct leader_replica 
         int32_t n = 0;
 
         for (const struct leader_replica *o = l->replicas; o < l->replicas + l->n_replicas; o++)
-                n += o->in_isr && o->link && o->leo >= r->leo && link_outruns(o->link, r->link);
+                n += o->in_isr && o->link && o->leo >= r->leo && o->link->speed > 2 * r->link->speed;
         return n;
-}
-
-static bool is_slower(const struct leader *l, const struct leader_replica *r)
-{
-        /* Only another follower can show that the cause is neither a flood nor the leader's own link. */
-        if (leader_isr_size(l) - r->in_isr == 1)
-                return links_have_faster(l->links, r->link);
-        return count_faster(l, r) > 0;
 }
 
 bool leader_is_outpaced(const struct leader *l, const struct leader_replica *r)
 {
-        return r->link && r->link->is_full && is_slower(l, r);
+        return r->link && r->link->is_full && count_faster(l, r) > 0;
 }
 
 static void note_speed(const struct leader *l, struct leader_replica *r, const struct leader_fetch *f)
@@ -451,9 +442,10 @@ static void note_speed(const struct leader *l, struct leader_replica *r, const s
  * would wait behind the backlog of the others, and its producers with it. */
 static bool is_too_slow(const struct leader *l, const struct leader_replica *r)
 {
-        /* Below the minimum every write would fail, and with another slow follower none would gain. */
-        return r->link && r->link->is_condemned && is_slower(l, r) &&
-               1 + count_faster(l, r) >= leader_effective_min_isr(l);
+        /* Below the minimum every write would fail, and with another slow follower none would gain. A last
+         * follower stays, because a crash would then find no second copy. */
+        return r->link && r->link->is_condemned &&
+               1 + count_faster(l, r) >= MAX(leader_effective_min_isr(l), 2);
 }
 
 static void remove_slow(struct leader *l, const struct leader_replica *r, struct leader_effects *ret)

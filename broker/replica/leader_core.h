@@ -56,8 +56,7 @@ struct leader {
         int64_t durable_end; /* behind the last record that may have been written with acks=all; the caller
                                 raises it before each such append */
         enum isr_state isr_state;
-        uint32_t proposal;         /* number of the latest one; answers to others are stale */
-        const struct links *links; /* of all the broker's followers; NULL: they are not measured */
+        uint32_t proposal; /* number of the latest one; answers to others are stale */
         struct leader_replica *replicas;
         int32_t n_replicas;
 };

@@ -26,15 +26,6 @@ struct link *links_get(struct links *all, int32_t follower_id)
         return NULL;
 }
 
-bool links_have_faster(const struct links *all, const struct link *k)
-{
-        /* An older speed says nothing about the leader's own link now. */
-        for (const struct link *o = all->items; o < all->items + LINKS_MAX; o++)
-                if (link_outruns(o, k) && o->measured_us >= k->measured_us - 2 * LINK_PERIOD_US)
-                        return true;
-        return false;
-}
-
 struct link_response link_on_send(const struct link *k, int64_t bytes, int64_t now_us)
 {
         return (struct link_response){.bytes = bytes, .sent_us = now_us, .busy_before_us = k->busy_us};
@@ -56,10 +47,8 @@ static void end_period(struct link *k, struct link_limits limits, int64_t now_us
         int64_t busy_us = MIN(k->busy_us - k->period.busy_before_us, length_us);
         int64_t slow_ms = k->slow_ms;
 
-        if (busy_us > 0) {
+        if (busy_us > 0)
                 k->speed = MAX((int64_t)((double)k->period.bytes * 1e6 / (double)busy_us), INT64_C(1));
-                k->measured_us = now_us;
-        }
         k->is_full = busy_us >= length_us / 100 * FULL_PERCENT;
         k->turn_bytes = turn_bytes(k, limits.response_bytes);
         /* One noisy period must neither condemn a follower nor start the wait for a slow one again. */

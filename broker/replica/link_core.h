@@ -22,9 +22,8 @@ struct link {
         _Atomic bool was_outpaced;     /* set by the partitions, and cleared with each period */
 
         /* As of the last period. */
-        _Atomic int64_t speed;       /* 0: it has not been sent any records yet */
-        _Atomic int64_t measured_us; /* when the speed last changed */
-        _Atomic bool is_full;        /* it was busy nearly all the time */
+        _Atomic int64_t speed;   /* 0: it has not been sent any records yet */
+        _Atomic bool is_full;    /* it was busy nearly all the time */
         _Atomic int64_t slow_ms; /* rises while it is full and outpaced, and falls twice as fast otherwise */
         _Atomic bool is_condemned;  /* slow_ms has reached its limit, and has not been 0 since */
         _Atomic int32_t turn_bytes; /* what a response must carry to make up for the distance */
@@ -43,13 +42,6 @@ struct links {
 
 /* The entry of @follower_id, which is added if necessary. NULL: the table is full. */
 struct link *links_get(struct links *all, int32_t follower_id);
-
-static inline bool link_outruns(const struct link *a, const struct link *b)
-{
-        return a->speed > 2 * b->speed;
-}
-/* Whether any follower that is copying now outruns @k, whatever its partitions. */
-bool links_have_faster(const struct links *all, const struct link *k);
 
 /* A response that is on its way. Zeroed, it has no records. */
 struct link_response {

@@ -289,24 +289,17 @@ static void followers_stay_if_they_are_similarly_slow_or_needed(void **state)
         assert_true(!proposes() && is_reported(3));
 }
 
-static void a_sole_follower_leaves_only_if_one_of_another_partition_is_faster_now(void **state)
+static void a_sole_follower_stays_whatever_other_partitions_have_found(void **state)
 {
-        static const struct {
-                int64_t other_speed;
-                bool other_copies, leaves;
-        } cases[] = {
-                {0, false, false}, {INT32_MAX, true, true}, {INT32_MAX, false, false}, {1000, true, false}};
-
         (void)state;
-        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-                assert_int_equal(lead(2, 0), 0);
-                links_get(&links, 3)->speed = cases[i].other_speed;
-                for (; now_ms < 2 * LAG_MAX_MS && !proposes(); now_ms += FETCH_MS) {
-                        saturate();
-                        links_get(&links, 3)->measured_us = cases[i].other_copies ? now_ms * 1000 : 0;
-                        copy_every(2, 5 * FETCH_MS);
-                }
-                assert_int_equal(proposes(), cases[i].leaves);
+        assert_int_equal(lead(2, 0), 0);
+        links_get(&links, 3)->speed = INT32_MAX;
+        for (; now_ms < 2 * LAG_MAX_MS; now_ms += FETCH_MS) {
+                saturate();
+                links_get(&links, 2)->slow_ms = LAG_MAX_MS;
+                links_get(&links, 2)->is_condemned = true;
+                copy_every(2, 5 * FETCH_MS);
+                assert_false(proposes());
         }
 }
 
@@ -535,7 +528,7 @@ int main(void)
                 cmocka_unit_test(a_follower_with_a_constant_backlog_stays_in_sync),
                 cmocka_unit_test(a_slow_follower_is_reported_and_then_leaves_the_isr),
                 cmocka_unit_test(a_follower_that_has_left_as_slow_neither_rejoins_nor_holds_the_producers),
-                cmocka_unit_test(a_sole_follower_leaves_only_if_one_of_another_partition_is_faster_now),
+                cmocka_unit_test(a_sole_follower_stays_whatever_other_partitions_have_found),
                 cmocka_unit_test(a_slow_follower_leaves_only_if_writes_queue),
                 cmocka_unit_test(a_follower_that_has_stopped_outpaces_no_other),
                 cmocka_unit_test(producers_make_no_way_for_a_replica_that_is_being_added_or_was_just_slow),
