@@ -55,10 +55,7 @@ void log_save_cut(struct segment *s, int64_t position, int64_t offset)
 
 int64_t partition_log_take_committed_end(struct partition_log *l)
 {
-        int64_t end = l->committed_end;
-
-        l->committed_end = 0;
-        return end;
+        return atomic_exchange(&l->committed_end, 0);
 }
 
 int64_t partition_log_trusted_end(const struct partition_log *l)

@@ -1,5 +1,6 @@
 /* The offsets that a log directory remembers of its partitions, one text file a kind. */
 #include "log/log_manager_internal.h"
+#include "log/partition_log_internal.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -115,7 +116,11 @@ static bool offset_of(const struct managed_log *l, enum checkpoint_kind kind, in
 {
         switch (kind) {
         case CHECKPOINT_HW:
-                *ret = l->hw;
+                /* Until the partition has a leader, this is the evidence that an empty log once had records.
+                 */
+                *ret = partition_log_end_offset(l->log) == partition_log_start_offset(l->log)
+                               ? MAX(l->hw, atomic_load(&l->log->committed_end))
+                               : l->hw;
                 return true;
         case CHECKPOINT_START:
                 *ret = partition_log_start_offset(l->log);

@@ -77,8 +77,9 @@ struct partition_log {
         atomic_bool has_purge_file;
 
         /* The checkpointed recovery point and high watermark at the load. */
-        int64_t synced_end, committed_end;
-        int64_t loaded_end; /* the end offset after the load */
+        int64_t synced_end;
+        _Atomic int64_t committed_end; /* 0 once the partition has had a leader */
+        int64_t loaded_end;            /* the end offset after the load */
         /* The base offset of the batch that the load cut because it overlapped the previous one, or 0. */
         int64_t overlap_offset;
         int64_t suspect_offset; /* the end offset without the suspect batch (log_cut.h); INT64_MAX: none */

@@ -192,6 +192,10 @@ class MissingVolumes(RecoveryCase):
         shutil.copytree(self.data(3) / f"{self.topic}-0", self.dir / "segments")
         for file in (self.data(3) / f"{self.topic}-0").glob("0*"):
             file.unlink()
+        for end in self.cluster[3].stop, lambda: self.crash(3):
+            self.start(3)
+            self.wait_state(leader=-1, awaited_brokers=[3], logs_missing=True)
+            end()
         self.start(3)
         self.wait_state(leader=-1, awaited_brokers=[3], logs_missing=True)
         self.assertEqual(self.cluster[3].stop(), 0)
