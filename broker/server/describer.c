@@ -9,6 +9,7 @@
 
 #define SMALL_RESOURCES 50 /* their response needs no more memory than a connection's buffers */
 #define ROOM_POLL_MS    10
+#define SESSION_POLL_MS 100
 
 struct describer {
         struct server *server;
@@ -79,11 +80,16 @@ static void answer(struct describer *d, struct describe_configs_call *call)
 
 static void look_at_zookeeper(struct describer *d)
 {
+        bool is_interrupted;
         int r;
 
         d->sync = (struct mirror_sync){.forget = forget_unknown, .userdata = d};
         r = mirror_sync(d->server->mirror, &d->sync);
+        /* Clients do not retry this request, so it waits for the session as long as they do. */
+        is_interrupted = r == -ENOTCONN || r == -EHOSTUNREACH;
         list_for_each_safe (it, next, &d->arrived) {
+                if (is_interrupted && !net_request_abandoned(call_at(it)->net))
+                        continue;
                 call_at(it)->sync_error = r;
                 if (call_at(it)->request->resources.n <= SMALL_RESOURCES) {
                         answer(d, call_at(it));
@@ -104,6 +110,8 @@ static int on_timer(struct loop *l, void *userdata)
         (void)l;
         if (!list_empty(&d->arrived))
                 look_at_zookeeper(d);
+        if (!list_empty(&d->arrived))
+                loop_timer_arm(d->timer, SESSION_POLL_MS, 0);
         if (list_empty(&d->ready))
                 return 0;
         first = call_at(d->ready.next);

@@ -58,6 +58,12 @@ class Describing(ClusterCase):
             self.assertEqual(self.retention(["again"]), [str(value)])
             self.writer.must("DeleteTopics", TopicNames=["again"], TimeoutMs=60000)
 
+    def test_a_request_for_settings_waits_for_zookeeper(self):
+        self.cluster.stop_zookeeper()
+        self.reader.socket.sendall(a.frame("DescribeConfigs", **a.topic_settings(TOPICS[:1])))
+        self.cluster.start_zookeeper()
+        self.assertIn(b"604800000", self.reader.receive())
+
     def test_a_drains_text_cannot_forge_output(self):
         text = "a\nsafe to stop\x1b[2J\x9b"
         self.addCleanup(self.cluster[1].request, "DELETE", "/v1/brokers/3/drain")
