@@ -43,7 +43,7 @@ static int plan_change(const struct record_change *c, const struct zk_value *old
         int r = c->edit(old, c->userdata, &content);
 
         if (r < 0 || (!content && old->r < 0))
-                return r;
+                return MIN(r, 0);
         text = content ? json_dumps(content, JSON_COMPACT) : NULL;
         if (content && !text)
                 return -ENOMEM;

@@ -177,7 +177,7 @@ static void a_long_regex_is_matched_in_slices_and_once_per_name(void **state)
         char pattern[4000];
 
         memset(pattern, 'x', sizeof(pattern));
-        memcpy(pattern, "long.*|", strlen("long.*|"));
+        *stpcpy(pattern, "long.*|") = 'x';
         req.subscribed_topic_names.n = -1;
         req.subscribed_topic_regex = (struct wire_str){pattern, sizeof(pattern)};
         add_topics(*state, 20);
