@@ -218,17 +218,19 @@ class ZooKeeperAcls(ClusterCase):
         secret = self.dir / "secret"
         secret.write_text("secret")
 
-        def users(*args):
-            return self.cluster.client("users", *args, "--zookeeper", f"{self.cluster.zookeeper}/clusters/new")
+        def users(*args, **options):
+            return self.cluster.client("users", *args, "--zookeeper", f"{self.cluster.zookeeper}/clusters/new",
+                                       **options)
 
         users("list")
+        undecided = users("set", "bob", "--password-file", secret, env={"STEPDOWN_ZOOKEEPER_DIGEST_FILE": None})
+        self.assertIn("STEPDOWN_ZOOKEEPER_DIGEST_FILE", undecided.stderr)
         users("delete", "bob")
         users("set", "bob", "--password-file", self.dir / "missing")
         with ZooKeeperClient(self.cluster.zookeeper) as zk:
             self.assertIsNone(zk.get("/clusters"))
         self.assertIn("created the chroot", users("set", "bob", "--password-file", secret).stderr)
-        self.assertRegex(users("set", "eve", "--password-file", secret).stderr,
-                         r"\Astepdown users: warning: .* can replace these credentials.*\n\Z")
+        self.assertEqual(users("set", "eve", "--password-file", secret).stderr, "")
         self.assertRegex(users("list").stdout, "(?s)bob.*eve|eve.*bob")
 
     def test_znodes_are_protected(self):

@@ -188,7 +188,7 @@ class Records(Base):
         self.wait_drained(2)
         r = self.record("u-1", lambda d: d["drained_ms"])
         self.assertEqual((r["verdict"], r["ended_ms"], r["broker"], r["leaders"], r["moved"]), (None, None, 2, led, led))
-        self.assertEqual((r["reason"], r["requested_by"]), ("it \u00e4\"rgert\n", "someone"))
+        self.assertEqual((r["reason"], r["requested_by"]), ("it \u00e4\"rgert ", "someone"))
         self.assertGreater(r["deadline_ms"], r["started_ms"])
         self.assertEqual(r["epoch"], self.cluster[2].try_get("/v1/broker")["epoch"])
 

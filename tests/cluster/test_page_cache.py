@@ -89,19 +89,16 @@ class RealDisk(DiskCase):
         self.assertIn(sent(), range(1, 4 * MIB + 2 * len(batch)))
 
     def test_a_client_that_keeps_its_order_gets_every_partition_of_a_copied_response(self):
-        partitions, batch = 12, k.batch([bytes(30_000)])
-        self.fill_wide("ordered", partitions, MIB // len(batch), batch)
-        # A compacted log is never sent from its file.
-        self.cluster.client("configs", "alter", "--topic", "ordered", "--add-config", "cleanup.policy=compact",
-                            "--bootstrap", self.cluster.bootstrap, check=True)
+        partitions, batch = 200, k.batch([bytes(30_000)])  # too small to be sent from the file
+        self.fill_wide("ordered", partitions, 1, batch)
         body = k.fetch_body(12, [("ordered", [(p, 0, MIB) for p in range(partitions)])], max_bytes=50 * MIB)
         served = set()
 
         def all_were_served():
             with self.send(1, 12, body) as s:
                 now = {p for _, p, part in k.fetch_answer(12, self.receive(s, 1, 12))[1] if part["records"]}
-            if len(now) < partitions:  # otherwise the new policy has not arrived yet
-                served.update(now)
+            self.assertLess(len(now), partitions)
+            served.update(now)
             return len(served) == partitions
 
         c.wait_for("every partition was served", all_were_served)

@@ -24,6 +24,7 @@ class LargeFleet(contextlib.ExitStack):
         self.build, self.http_ports = c.find_build(), {}
         self.properties = self.dir / "client.properties"
         self.properties.touch()
+        (self.dir / "admin.token").write_text(TOKEN)
         if tls:
             good, bad = self.tls_context("trusted"), self.tls_context("other")
             options["tls"] = lambda broker: bad if broker in distrusted else good
@@ -45,6 +46,7 @@ class LargeFleet(contextlib.ExitStack):
             values = {"broker.kind": "kafka", "broker.id": node, "broker.unit": "", "state.dir": home,
                       "bootstrap.servers": f"127.0.0.1:{self.kafka.ports[max(node, 1)]}",
                       "client.properties": self.properties, "control.socket": home / "control",
+                      "admin.token.file": self.dir / "admin.token",
                       "result.file": home / "last-stop.json", "http.listener": f"127.0.0.1:{self.http_ports[node]}"}
             (home / "sidecar.yaml").write_text(json.dumps(values | dict(settings), default=str))
         return home / "sidecar.yaml"
@@ -55,8 +57,10 @@ class LargeFleet(contextlib.ExitStack):
         return process
 
     def get(self, node, path):
+        request = urllib.request.Request(f"http://127.0.0.1:{self.http_ports[node]}{path}",
+                                         headers={"Authorization": f"Bearer {TOKEN}"})
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.http_ports[node]}{path}", timeout=60) as response:
+            with urllib.request.urlopen(request, timeout=60) as response:
                 return json.load(response)
         except OSError:
             return {}
