@@ -233,15 +233,19 @@ static int settle_value(struct znode_config *stored, const char *key)
         return changed;
 }
 
-/* @given: the file's value of each key, or NULL. Returns whether @stored has changed, or -ENOMEM. */
+/* @given: the file's value of each key, or NULL. @remembers: the broker applies stored values. Returns
+ * whether @stored has changed, or -ENOMEM. */
 static int take_broker(struct znode_config *stored, const char *broker,
-                       const char *const given[ARRAY_SIZE(keys)], bool is_newcomer)
+                       const char *const given[ARRAY_SIZE(keys)], bool remembers)
 {
+        const bool is_newcomer = !znode_config_get(stored, broker);
         int changed = update(stored, broker, "");
 
         for (size_t i = 0; changed >= 0 && i < ARRAY_SIZE(keys); i++) {
-                /* A new broker without the key has been running with the cluster's value. */
-                const char *value = given[i] ?: is_newcomer ? znode_config_get(stored, keys[i]) : NULL;
+                /* Its entry is what it applies. An older one would let the other brokers pull it down to
+                 * that. */
+                bool adopts = remembers && !given[i] && (is_newcomer || strcmp(keys[i], POLICY) != 0);
+                const char *value = adopts ? znode_config_get(stored, keys[i]) : given[i];
                 char entry[ENTRY_SIZE];
 
                 if (strcmp(keys[i], AUTHORIZER) == 0) {
@@ -250,7 +254,7 @@ static int take_broker(struct znode_config *stored, const char *broker,
                                 changed |= update(stored, AUTHORIZER, value);
                         continue;
                 }
-                if (value)
+                if (value || adopts)
                         changed |= update(stored, entry_of(broker, keys[i], entry), value);
                 if (changed >= 0)
                         changed |= settle_value(stored, keys[i]);
@@ -270,7 +274,7 @@ int remembered_take_file(struct znode_config *stored, const struct broker_config
                 given[i] = is_explicit(file, stored, keys[i]) ? texts[i] : NULL;
         }
         (void)snprintf(broker, sizeof(broker), "%d", file->broker_id);
-        changed = take_broker(stored, broker, given, !znode_config_get(stored, broker));
+        changed = take_broker(stored, broker, given, true);
         for (size_t i = 0; changed >= 0 && i < ARRAY_SIZE(synonyms); i++) {
                 const struct config_row *row = broker_config_row(synonyms[i].name);
                 bool is_covered = broker_config_is_given(file, row) && strcmp(decisive ?: "", row->key) != 0;

@@ -65,6 +65,20 @@ static void a_broker_cannot_take_back_what_the_others_have_adopted(void **state)
         assert_string_equal(znode_config_get(&stored, key), "1000");
 }
 
+static void a_broker_that_has_dropped_a_short_retention_does_not_return_to_it(void **state)
+{
+        cleanup_with(znode_config_done) struct znode_config stored = {0};
+        const char *key = "log.retention.ms";
+        struct broker_config file = {.broker_id = 1};
+
+        (void)state;
+        take(&stored, "2", key, NULL);
+        take(&stored, "1", key, "1000");
+        assert_int_equal(remembered_take_file(&stored, &file), 1);
+        take(&stored, "2", key, "1000");
+        assert_null(remembered_value(&file, &stored, key));
+}
+
 static void each_broker_keeps_its_own_cleanup_policy(void **state)
 {
         static const char *const policies[] = {"delete", "compact", NULL, "compact,delete"};
@@ -88,6 +102,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(one_file_takes_nothing_from_the_brokers_that_lack_the_key),
                 cmocka_unit_test(a_broker_cannot_take_back_what_the_others_have_adopted),
+                cmocka_unit_test(a_broker_that_has_dropped_a_short_retention_does_not_return_to_it),
                 cmocka_unit_test(each_broker_keeps_its_own_cleanup_policy),
         };
 
