@@ -103,6 +103,13 @@ class Restart(DrainCase):
         self.assert_exits(self.begin(1, instead=join), 1)
         self.assertNotEqual(self.drain_status(1)["state"], "none")
 
+    def test_a_turn_that_is_requested_twice_can_still_be_withdrawn(self):
+        self.addCleanup(self.undo, 1)
+        for _ in range(2):
+            self.assertEqual(self.drain(1, drain_id="turn", requested_by="stepdown drain (pid 1)")[0], 200)
+        self.cluster.controller().request("DELETE", "/v1/brokers/1/drain?requested_by=stepdown%20drain%20(pid%201)")
+        self.assertEqual(self.drain_status(1)["state"], "none")
+
     def test_a_stop_without_its_own_record_is_not_called_protected(self):
         self.assert_exits(self.begin(1), 0)
         (self.cluster[1].dir / "last-stop.json").rename(self.cluster[1].dir / "earlier.json")

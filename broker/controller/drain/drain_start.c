@@ -240,7 +240,8 @@ void drain_ask_start(struct controller *c, struct ctx_broker *b, struct drain_ca
                 free(q->id);
                 q->id = NULL;
         }
-        if (d && q->requested_by && strstr(q->requested_by, "stepdown drain") == q->requested_by)
+        /* The same command adds its process ID if it only takes a turn, and may then withdraw. */
+        if (d && q->requested_by && strcmp(q->requested_by, "stepdown drain") == 0)
                 d->is_operators = true;
         other = d && q->id && q->id[0] && strcmp(q->id, d->id) != 0;
         if (q->id && q->id[0] && slot_id_is_over(c->drains->slot.cur, q->broker_id, q->broker_epoch, q->id)) {
