@@ -7,7 +7,6 @@
 
 #include "base/fs.h"
 #include "base/map.h"
-#include "base/map.h"
 #include "base/parse.h"
 
 #define MAX_FILE_BYTES ((size_t)64 << 20)

@@ -14,6 +14,7 @@
 #include "cli/roll/roll_run.h"
 #include "drain/main_process.h"
 #include "host/unit.h"
+#include "host/unit_core.h"
 
 #define AT(member) offsetof(struct roll_options, member)
 #define THIS_HOST  "localhost"
@@ -55,7 +56,7 @@ static int read_unit(const char *name, bool is_root, struct local_broker *b)
         if (!is_root)
                 return cli_fail(CLI_USAGE, "restart", "only root can restart %s: use sudo", name);
         /* There is no stop to protect, and this host's broker cannot say how the cluster is. */
-        if (json_has_text(unit, "ActiveState", "inactive") || json_has_text(unit, "ActiveState", "failed"))
+        if (!unit_is_active(unit))
                 return cli_fail(CLI_UNAVAILABLE, "restart", "%s is not running: use systemctl start", name);
         b->main_pid = json_get_int(unit, "MainPID", 0);
         return CLI_OK;
@@ -103,8 +104,10 @@ static int exit_status(struct roll_record *record, int32_t id, int status)
         bool keeps_running =
                 status == CLI_RISK && b->phase == ROLL_WAITING && b->now.registered && !is_unprotected;
 
-        if (status == CLI_UNAVAILABLE)
-                return cli_fail(status, "restart", ROLL_OVERTAKEN_TEXT);
+        if (status == CLI_UNAVAILABLE) /* roll_run() has no other cause for it */
+                return cli_fail(
+                        status, "restart",
+                        "the unit has stopped meanwhile, so it is not restarted: use systemctl start");
         /* Ctrl-C cannot take back a stop that has begun. */
         if (status == CLI_INCOMPLETE && is_unprotected && b->phase > ROLL_DRAINING)
                 return cli_fail(CLI_RISK, "restart", "the stop was unprotected");

@@ -14,7 +14,6 @@
 #include "base/text.h"
 #include "base/clock.h"
 #include "base/fs.h"
-#include "base/json_get.h"
 #include "base/signals.h"
 #include "cli/roll/roll_backend.h"
 #include "cli/roll/roll_check.h"
@@ -27,6 +26,7 @@
 #include "cli/roll/wait_news_core.h"
 #include "drain/forecaster.h"
 #include "host/unit.h"
+#include "host/unit_core.h"
 
 #define LOOK_MS          250
 #define REFRESH_MS       1000
@@ -398,9 +398,7 @@ static bool is_unit_stopped(const struct roll_options *o)
         struct reason why;
 
         return o->is_local && unit_load(o->unit, &unit, &why) == 0 &&
-               (json_has_text(unit, "ActiveState", "deactivating") ||
-                json_has_text(unit, "ActiveState", "inactive") ||
-                json_has_text(unit, "ActiveState", "failed"));
+               (unit_is_stopping(unit) || !unit_is_active(unit));
 }
 
 static void obey(struct run *run, const struct roll_order *o)

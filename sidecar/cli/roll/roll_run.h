@@ -9,9 +9,6 @@
 
 #define PROBE_TOPIC "__stepdown-probe"
 
-/* Why the restart of this host's broker ends with CLI_UNAVAILABLE. */
-#define ROLL_OVERTAKEN_TEXT "the unit has stopped meanwhile, so it is not restarted: use systemctl start"
-
 struct roll_setup {
         const struct roll_options *options;
         const struct sidecar_config *config;
