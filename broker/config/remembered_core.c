@@ -12,8 +12,8 @@
 #define TEXT_SIZE  256
 #define AUTHORIZER "authorizer.class.name"
 #define RETENTION  "log.retention.ms"
-#define POLICY     "log.cleanup.policy"
-#define ENTRY_SIZE 96
+#define ENTRY_SIZE (TEXT_SIZE + 64)
+#define BY_DEFAULT "default" /* in place of the value of a broker that applies no stored one */
 
 static const char *const keys[] = {
         AUTHORIZER,
@@ -22,7 +22,7 @@ static const char *const keys[] = {
         "log.cleaner.delete.retention.ms",
         "log.cleaner.max.compaction.lag.ms",
         "log.cleaner.min.compaction.lag.ms",
-        POLICY,
+        "log.cleanup.policy",
         "log.flush.interval.messages",
         "log.flush.interval.ms",
         "log.retention.bytes",
@@ -34,7 +34,7 @@ static const char *const keys[] = {
         "transaction.state.log.replication.factor",
 };
 
-/* Apache Kafka reports these in their own unit. */
+/* They stand in for RETENTION, in this order. */
 static const struct {
         const char *name;
         int64_t factor;
@@ -53,13 +53,19 @@ static const char *find_key(struct wire_str name)
         return NULL;
 }
 
-/* A higher result keeps more records, or more copies of them. */
+/* Each cleanup policy deletes records that the other keeps, so none may replace a broker's own. */
+static bool is_ranked(const char *key)
+{
+        return strcmp(key, "log.cleanup.policy") != 0;
+}
+
+/* A higher result keeps more records, or more copies of them. Without a rank, it only tells values apart. */
 static int64_t safety_of(const char *key, const char *value)
 {
         int64_t number;
         bool flag;
 
-        if (strcmp(key, POLICY) == 0)
+        if (!is_ranked(key))
                 return !strstr(value, "compact") + 2 * !strstr(value, "delete");
         if (properties_int64(value, INT64_MIN, INT64_MAX, &number) < 0)
                 return properties_bool(value, &flag) == 0 && !flag;
@@ -73,36 +79,33 @@ static bool keeps_more(const char *key, const char *value, const char *other)
         return safety_of(key, value) > safety_of(key, other);
 }
 
-static const char *entry_of(const char *broker, const char *key, char out[ENTRY_SIZE])
+static const char *entry_of(const char *owner, const char *name, char out[ENTRY_SIZE])
 {
-        (void)snprintf(out, ENTRY_SIZE, "%.11s/%s", broker, key);
+        (void)snprintf(out, ENTRY_SIZE, "%s/%s", owner, name);
         return out;
 }
 
-static const char *own_entry(const struct broker_config *file, const char *key, char out[ENTRY_SIZE])
+static const char *text_of(const struct broker_config *file, const char *key, char out[TEXT_SIZE])
 {
-        char broker[12];
-
-        (void)snprintf(broker, sizeof(broker), "%d", file->broker_id);
-        return entry_of(broker, key, out);
+        (void)config_row_text(broker_config_row(key), file, out, TEXT_SIZE);
+        return out;
 }
 
-/* A file with two keys for the retention has lost the one that counted. The other is no new decision. */
+static const char *or_default(const char *key, const char *value)
+{
+        return value ?: broker_config_row(key)->default_text;
+}
+
+/* A value that another key has overridden in some file is no decision. It comes to count only because this
+ * file has lost that key, so it must shorten nothing. */
 static bool has_uncovered_synonym(const struct broker_config *file, const struct znode_config *stored)
 {
-        char entry[ENTRY_SIZE];
-        const char *before =
-                file->retention_synonym
-                        ? znode_config_get(stored, own_entry(file, file->retention_synonym, entry))
-                        : NULL;
-        const char *kept = znode_config_get(stored, RETENTION);
-        char synonym[TEXT_SIZE], own[TEXT_SIZE];
+        const char *synonym = file->retention_synonym;
+        char entry[ENTRY_SIZE], text[TEXT_SIZE];
 
-        if (!before || !kept)
-                return false;
-        (void)config_row_text(broker_config_row(file->retention_synonym), file, synonym, sizeof(synonym));
-        (void)config_row_text(broker_config_row(RETENTION), file, own, sizeof(own));
-        return strcmp(before, synonym) == 0 && keeps_more(RETENTION, kept, own);
+        return synonym && znode_config_get(stored, entry_of(synonym, text_of(file, synonym, text), entry)) &&
+               keeps_more(RETENTION, or_default(RETENTION, znode_config_get(stored, RETENTION)),
+                          text_of(file, RETENTION, text));
 }
 
 static bool is_explicit(const struct broker_config *file, const struct znode_config *stored, const char *key)
@@ -111,19 +114,30 @@ static bool is_explicit(const struct broker_config *file, const struct znode_con
                (strcmp(key, RETENTION) != 0 || !has_uncovered_synonym(file, stored));
 }
 
+/* What @broker applies, by its entry. NULL: the default. */
+static const char *value_at(const struct znode_config *stored, const char *broker, const char *key)
+{
+        char entry[ENTRY_SIZE];
+        const char *own = znode_config_get(stored, entry_of(broker, key, entry));
+
+        if (!own)
+                return znode_config_get(stored, key);
+        return strcmp(own, BY_DEFAULT) == 0 ? NULL : own;
+}
+
 const char *remembered_value(const struct broker_config *file, const struct znode_config *stored,
                              const char *key)
 {
-        char broker[12], entry[ENTRY_SIZE];
+        char broker[TEXT_SIZE];
+        const char *value;
 
         /* A later release may remember more keys than this one can apply. */
         if (!find_key(wire_str(key)) || strcmp(key, AUTHORIZER) == 0 || is_explicit(file, stored, key))
                 return NULL;
-        (void)snprintf(broker, sizeof(broker), "%d", file->broker_id);
-        /* Each policy deletes records that the other keeps, so only a new broker takes another's. */
-        if (strcmp(key, POLICY) == 0 && znode_config_get(stored, broker))
-                key = own_entry(file, POLICY, entry);
-        return znode_config_get(stored, key);
+        value = is_ranked(key) ? znode_config_get(stored, key)
+                               : value_at(stored, text_of(file, "broker.id", broker), key);
+        /* The default, too, must replace an uncovered synonym. */
+        return broker_config_is_given(file, broker_config_row(key)) ? or_default(key, value) : value;
 }
 
 bool remembered_lacks_authorizer(const struct broker_config *file, const struct znode_config *stored)
@@ -142,8 +156,8 @@ int64_t remembered_number(const struct broker_config *file, const struct znode_c
         assert(row && row->min < row->max);
         if (kept && properties_int64(kept, row->min, row->max, &value) == 0)
                 return value;
-        (void)config_row_text(row, file, text, sizeof(text));
-        return properties_int64(text, INT64_MIN, INT64_MAX, &value) == 0 ? value : row->max;
+        return properties_int64(text_of(file, key, text), INT64_MIN, INT64_MAX, &value) == 0 ? value
+                                                                                             : row->max;
 }
 
 static int put(struct znode_config *z, const char *key, const char *value)
@@ -193,130 +207,135 @@ static bool names_broker(const struct znode_config_entry *e)
         return e->key[strspn(e->key, "0123456789")] == '\0';
 }
 
-/* One broker's file must not take anything from the brokers that lack the key. NULL: the default applies. */
+/* The brokers that lack the key count with the present value, so that no other broker's file can take
+ * anything from them. NULL: the default. */
 static const char *choose_value(const struct znode_config *stored, const char *key)
 {
         const char *best = NULL;
-        bool some_use_default = false, differ = false;
-        char entry[ENTRY_SIZE];
+        bool is_first = true;
 
         for (const struct znode_config_entry *e = stored->entries; e < stored->entries + stored->n; e++) {
-                const char *value =
-                        names_broker(e) ? znode_config_get(stored, entry_of(e->key, key, entry)) : NULL;
+                const char *value;
+                int64_t own, other;
 
-                some_use_default |= names_broker(e) && !value;
-                differ |= value && best && safety_of(key, value) != safety_of(key, best);
-                if (value && (!best || keeps_more(key, value, best)))
+                if (!names_broker(e))
+                        continue;
+                value = value_at(stored, e->key, key);
+                own = safety_of(key, or_default(key, value));
+                other = safety_of(key, or_default(key, best));
+                if (!is_first && !is_ranked(key) && own != other)
+                        return znode_config_get(stored, key);
+                /* A default also adapts to small clusters, so it wins against the same number. */
+                if (is_first || own > other || (own == other && !value))
                         best = value;
+                is_first = false;
         }
-        /* No policy keeps most, so the cluster's changes only when all brokers agree. */
-        if (strcmp(key, POLICY) == 0 && (differ || some_use_default))
-                return znode_config_get(stored, key);
-        return best && some_use_default && !keeps_more(key, best, broker_config_row(key)->default_text)
-                       ? NULL
-                       : best;
+        return best;
 }
 
-/* Brokers that lack the key adopt a value that keeps more, and users then rely on it. So it becomes the last
- * value of each, and the broker that has brought it cannot take it away. */
-static int settle_value(struct znode_config *stored, const char *key)
+/* What a broker's file says. NULL: it lacks that key. */
+struct statement {
+        char broker[TEXT_SIZE];
+        const char *values[ARRAY_SIZE(keys)];
+        const char *overridden[ARRAY_SIZE(synonyms)]; /* only those that another key overrides */
+        char texts[ARRAY_SIZE(keys) + ARRAY_SIZE(synonyms)][TEXT_SIZE];
+};
+
+/* These return whether @stored has changed, or a negative number for want of memory. */
+static int take_value(struct znode_config *stored, const char *broker, const char *key, const char *value)
 {
-        const char *chosen = choose_value(stored, key), *old = znode_config_get(stored, key);
-        bool rises = chosen && strcmp(key, POLICY) != 0 && (!old || keeps_more(key, chosen, old));
-        int changed = update(stored, key, chosen);
+        char entry[ENTRY_SIZE];
+        int changed = 0;
+
+        if (strcmp(key, AUTHORIZER) == 0) {
+                /* One broker that allows everything says nothing about the others. */
+                bool is_first =
+                        value && value[0] && strcmp(value, BY_DEFAULT) != 0 && !znode_config_get(stored, key);
+
+                return is_first ? update(stored, key, value) : 0;
+        }
+        if (value || is_ranked(key))
+                changed = update(stored, entry_of(broker, key, entry), value);
+        return changed | update(stored, key, choose_value(stored, key));
+}
+
+static int take_statement(struct znode_config *stored, const struct statement *s)
+{
+        int changed = update(stored, s->broker, "");
         char entry[ENTRY_SIZE];
 
-        for (size_t i = 0; rises && changed >= 0 && i < stored->n; i++)
-                if (names_broker(&stored->entries[i]))
-                        changed |= update(stored, entry_of(stored->entries[i].key, key, entry),
-                                          znode_config_get(stored, key));
-        return changed;
-}
-
-/* @given: the file's value of each key, or NULL. @remembers: the broker applies stored values. Returns
- * whether @stored has changed, or -ENOMEM. */
-static int take_broker(struct znode_config *stored, const char *broker,
-                       const char *const given[ARRAY_SIZE(keys)], bool remembers)
-{
-        const bool is_newcomer = !znode_config_get(stored, broker);
-        int changed = update(stored, broker, "");
-
-        for (size_t i = 0; changed >= 0 && i < ARRAY_SIZE(keys); i++) {
-                /* Its entry is what it applies. An older one would let the other brokers pull it down to
-                 * that. */
-                bool adopts = remembers && !given[i] && (is_newcomer || strcmp(keys[i], POLICY) != 0);
-                const char *value = adopts ? znode_config_get(stored, keys[i]) : given[i];
-                char entry[ENTRY_SIZE];
-
-                if (strcmp(keys[i], AUTHORIZER) == 0) {
-                        /* One broker that allows everything says nothing about the others. */
-                        if (value && value[0] && !znode_config_get(stored, AUTHORIZER))
-                                changed |= update(stored, AUTHORIZER, value);
-                        continue;
-                }
-                if (value || adopts)
-                        changed |= update(stored, entry_of(broker, keys[i], entry), value);
-                if (changed >= 0)
-                        changed |= settle_value(stored, keys[i]);
-        }
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+                changed |= take_value(stored, s->broker, keys[i], s->values[i]);
+        for (size_t i = 0; i < ARRAY_SIZE(synonyms); i++)
+                if (s->overridden[i])
+                        changed |= update(stored, entry_of(synonyms[i].name, s->overridden[i], entry), "");
         return changed < 0 ? -ENOMEM : changed;
 }
 
 int remembered_take_file(struct znode_config *stored, const struct broker_config *file)
 {
-        char broker[12], texts[ARRAY_SIZE(keys)][TEXT_SIZE];
-        const char *given[ARRAY_SIZE(keys)];
-        const char *decisive = has_uncovered_synonym(file, stored) ? NULL : file->retention_synonym;
-        int changed;
+        struct statement s = {0};
 
-        for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
-                (void)config_row_text(broker_config_row(keys[i]), file, texts[i], TEXT_SIZE);
-                given[i] = is_explicit(file, stored, keys[i]) ? texts[i] : NULL;
-        }
-        (void)snprintf(broker, sizeof(broker), "%d", file->broker_id);
-        changed = take_broker(stored, broker, given, true);
-        for (size_t i = 0; changed >= 0 && i < ARRAY_SIZE(synonyms); i++) {
-                const struct config_row *row = broker_config_row(synonyms[i].name);
-                bool is_covered = broker_config_is_given(file, row) && strcmp(decisive ?: "", row->key) != 0;
-                char entry[ENTRY_SIZE];
-
-                (void)config_row_text(row, file, texts[0], TEXT_SIZE);
-                changed |= update(stored, own_entry(file, row->key, entry), is_covered ? texts[0] : NULL);
-        }
-        return changed < 0 ? -ENOMEM : changed;
+        (void)text_of(file, "broker.id", s.broker);
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+                if (is_explicit(file, stored, keys[i]))
+                        s.values[i] = text_of(file, keys[i], s.texts[i]);
+        for (size_t i = 0; i < ARRAY_SIZE(synonyms); i++)
+                if (broker_config_is_given(file, broker_config_row(synonyms[i].name)) &&
+                    strcmp(file->retention_synonym ?: "", synonyms[i].name) != 0)
+                        s.overridden[i] = text_of(file, synonyms[i].name, s.texts[ARRAY_SIZE(keys) + i]);
+        return take_statement(stored, &s);
 }
 
-/* The synonyms come in the order of their precedence. False: the broker's file lacks the key. */
-static bool read_file_value(const struct describe_configs_response_config *c, char out[TEXT_SIZE])
+/* NULL: the broker's file lacks @key. */
+static const char *file_value_of(const struct describe_configs_response_result *peer, const char *key,
+                                 char out[TEXT_SIZE])
 {
-        for (int32_t i = 0; i < c->synonyms.n; i++) {
-                const struct describe_configs_response_synonym *s = &c->synonyms.items[i];
-                int64_t value;
+        for (int32_t i = 0; i < peer->configs.n; i++)
+                for (int32_t k = 0; k < peer->configs.items[i].synonyms.n; k++) {
+                        const struct describe_configs_response_synonym *s =
+                                &peer->configs.items[i].synonyms.items[k];
 
-                if (s->source != SOURCE_FILE || s->value.len < 0 || s->value.len >= TEXT_SIZE ||
-                    !znode_text_valid(s->value.data, (size_t)s->value.len))
+                        if (s->source == SOURCE_FILE && wire_str_equal(s->name, key) && s->value.len >= 0 &&
+                            s->value.len < TEXT_SIZE &&
+                            znode_text_valid(s->value.data, (size_t)s->value.len)) {
+                                wire_str_copy(out, TEXT_SIZE, s->value);
+                                return out;
+                        }
+                }
+        return NULL;
+}
+
+/* Stepdown reports the retention that applies as RETENTION, so a synonym that agrees with it has decided. */
+static void read_retention(const struct describe_configs_response_result *peer, size_t at,
+                           struct statement *s)
+{
+        for (size_t i = 0; i < ARRAY_SIZE(synonyms); i++) {
+                const char *text = file_value_of(peer, synonyms[i].name, s->texts[ARRAY_SIZE(keys) + i]);
+                char in_ms[24];
+                int64_t number;
+
+                if (!text || properties_int64(text, INT32_MIN, INT32_MAX, &number) < 0)
                         continue;
-                (void)snprintf(out, TEXT_SIZE, "%.*s", (int)s->value.len, s->value.data);
-                for (size_t k = 0; k < ARRAY_SIZE(synonyms); k++)
-                        if (wire_str_equal(s->name, synonyms[k].name) &&
-                            properties_int64(out, INT32_MIN, INT32_MAX, &value) == 0)
-                                (void)snprintf(out, TEXT_SIZE, "%" PRId64,
-                                               value < 0 ? -1 : value * synonyms[k].factor);
-                return true;
+                (void)snprintf(in_ms, sizeof(in_ms), "%" PRId64,
+                               number < 0 ? -1 : number * synonyms[i].factor);
+                if (!s->values[at])
+                        s->values[at] = memcpy(s->texts[at], in_ms, sizeof(in_ms));
+                else if (keeps_more(RETENTION, s->values[at], in_ms))
+                        s->overridden[i] = text;
         }
-        return false;
 }
 
 int remembered_take_peer(struct znode_config *stored, const struct describe_configs_response_result *peer)
 {
-        char broker[12], texts[ARRAY_SIZE(keys)][TEXT_SIZE];
-        const char *given[ARRAY_SIZE(keys)] = {0};
+        struct statement s = {0};
 
-        for (int32_t i = 0; i < peer->configs.n; i++)
-                for (size_t k = 0; k < ARRAY_SIZE(keys); k++)
-                        if (wire_str_equal(peer->configs.items[i].name, keys[k]) &&
-                            read_file_value(&peer->configs.items[i], texts[k]))
-                                given[k] = texts[k];
-        wire_str_copy(broker, sizeof(broker), peer->resource_name);
-        return MIN(take_broker(stored, broker, given, false), 0);
+        wire_str_copy(s.broker, sizeof(s.broker), peer->resource_name);
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+                s.values[i] = file_value_of(peer, keys[i], s.texts[i]);
+                if (strcmp(keys[i], RETENTION) == 0)
+                        read_retention(peer, i, &s);
+                s.values[i] = s.values[i] ?: BY_DEFAULT;
+        }
+        return MIN(take_statement(stored, &s), 0);
 }

@@ -2,12 +2,14 @@
  *
  * They are stored as text in ZNODE_REMEMBERED, in the format of a broker's dynamic settings. A broker's file
  * overrides them, and a dynamic setting overrides both and is never remembered. So each broker applies its
- * own explicit value, and a broker without one applies the cluster's: the value that keeps most among those
- * that the brokers last had, counting the default for one that never had any. The cleanup policy has no
- * such order, so each broker keeps its own. The entries are:
+ * own explicit value, and a broker without one applies the cluster's. That is the value that keeps most among
+ * those that the brokers apply, so it falls only when every file has the key. The cleanup policy has no such
+ * order, so a broker keeps its own last one. The entries are:
  *
- *   KEY      the cluster's value      ID       "": that broker has started
- *   ID/KEY   that broker's last value; for a synonym, only while another key overrides it */
+ *   KEY             the cluster's value; absent for the default
+ *   ID              "": that broker has started
+ *   ID/KEY          the value in that broker's file, or "default" if it lacks one and remembers nothing
+ *   SYNONYM/VALUE   "": some file has had this, and another key that overrode it */
 #pragma once
 
 #include "config/config.h"

@@ -88,7 +88,7 @@ static void log_kept(const struct server *s, const struct znode_config *now)
 {
         for (size_t i = 0; remembered_key(i); i++) {
                 const char *key = remembered_key(i), *value = remembered_value(s->config, now, key);
-                const char *old = znode_config_get(&s->remembered, key);
+                const char *old = remembered_value(s->config, &s->remembered, key);
 
                 if (value && (!old || strcmp(old, value) != 0))
                         slog_notice("setting-kept",

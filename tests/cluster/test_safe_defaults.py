@@ -216,7 +216,7 @@ class Omissions(DefaultsCase):
     def test_a_synonym_that_a_lost_key_uncovers_is_no_new_value(self):
         one = self.cluster[1]
         self.restart(one, {"log.retention.ms": -1, "log.retention.hours": 168})
-        c.wait_for("both are remembered", lambda: self.remembered().get("1/log.retention.hours") == "168")
+        c.wait_for("both are remembered", lambda: "log.retention.hours/168" in self.remembered())
         self.restart(one, {"log.retention.ms": None})
         self.assertEqual(self.retention(one), "-1")
         self.restart(one, {"log.retention.hours": 24})

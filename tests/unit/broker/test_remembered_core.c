@@ -2,18 +2,55 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
 #include "config/remembered_core.h"
 #include "config/settings.h"
 
-/* A broker whose file has @key with @value, or lacks it for NULL. */
-static void take(struct znode_config *stored, const char *broker, const char *key, const char *value)
+#define RETENTION "log.retention.ms"
+#define POLICY    "log.cleanup.policy"
+
+/* Starts a broker whose file has @first and @second, each "KEY=VALUE" or NULL. Returns the value of @key that
+ * it takes from the cluster, or "none". */
+static const char *start(struct znode_config *stored, int broker, const char *key, const char *first,
+                         const char *second)
 {
-        struct describe_configs_response_synonym synonym = {wire_str(key), wire_str(value), SOURCE_FILE};
-        struct describe_configs_response_config config = {.name = wire_str(key),
-                                                          .synonyms = {&synonym, !!value}};
+        static char value[64];
+        cleanup_with(broker_config_done) struct broker_config file = {0};
+        char id[32], *error = NULL;
+
+        (void)snprintf(id, sizeof(id), "broker.id=%d", broker);
+        assert_int_equal(broker_config_load(
+                                 NULL, (const char *[]){id, "zookeeper.connect=z:2181", first, second, NULL},
+                                 &file, &error),
+                         0);
+        (void)snprintf(value, sizeof(value), "%s", remembered_value(&file, stored, key) ?: "none");
+        assert_true(remembered_take_file(stored, &file) >= 0);
+        assert_string_equal(remembered_value(&file, stored, key) ?: "none", value);
+        assert_int_equal(remembered_take_file(stored, &file), 0);
+        return value;
+}
+
+/* The same for a file that has @key with @value, or lacks it for NULL. */
+static const char *start_with(struct znode_config *stored, int broker, const char *key, const char *value)
+{
+        char setting[128];
+
+        (void)snprintf(setting, sizeof(setting), "%s=%s", key, value ?: "");
+        return start(stored, broker, key, value ? setting : NULL, NULL);
+}
+
+/* A broker that remembers nothing reports its file. */
+static void ask(struct znode_config *stored, const char *broker, const char *ms, const char *hours)
+{
+        struct describe_configs_response_synonym synonyms[] = {
+                {wire_str(RETENTION), wire_str(ms ?: "0"), ms ? SOURCE_FILE : SOURCE_DEFAULT},
+                {wire_str("log.retention.hours"), wire_str(hours ?: "0"),
+                 hours ? SOURCE_FILE : SOURCE_DEFAULT}};
+        struct describe_configs_response_config config = {.name = wire_str(RETENTION),
+                                                          .synonyms = {synonyms, 2}};
         const struct describe_configs_response_result peer = {.resource_name = wire_str(broker),
                                                               .configs = {&config, 1}};
 
@@ -40,61 +77,115 @@ static void one_file_takes_nothing_from_the_brokers_that_lack_the_key(void **sta
         };
 
         (void)state;
-        for (size_t i = 0; i < 2 * ARRAY_SIZE(cases); i++) {
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
                 cleanup_with(znode_config_done) struct znode_config stored = {0};
-                const char *key = cases[i / 2].key, *values[] = {cases[i / 2].first, cases[i / 2].second};
+                const char *key = cases[i].key;
 
-                take(&stored, "1", key, values[i % 2]);
-                take(&stored, "2", key, values[1 - i % 2]);
-                take(&stored, "1", key, NULL); /* an omission changes nothing */
-                assert_string_equal(znode_config_get(&stored, key) ?: "none", cases[i / 2].kept ?: "none");
+                (void)start_with(&stored, 1, key, cases[i].first);
+                (void)start_with(&stored, 2, key, cases[i].second);
+                for (int broker = 1; broker <= 3; broker++)
+                        assert_string_equal(start_with(&stored, broker, key, NULL), cases[i].kept ?: "none");
         }
 }
 
 static void a_broker_cannot_take_back_what_the_others_have_adopted(void **state)
 {
         cleanup_with(znode_config_done) struct znode_config stored = {0};
-        const char *key = "log.retention.ms";
 
         (void)state;
-        take(&stored, "1", key, NULL);
-        take(&stored, "2", key, "-1");
-        take(&stored, "2", key, "1000");
-        assert_string_equal(znode_config_get(&stored, key), "-1");
-        take(&stored, "1", key, "1000");
-        assert_string_equal(znode_config_get(&stored, key), "1000");
+        (void)start_with(&stored, 1, RETENTION, NULL);
+        (void)start_with(&stored, 2, RETENTION, "-1");
+        (void)start_with(&stored, 2, RETENTION, "1000");
+        assert_string_equal(start_with(&stored, 1, RETENTION, NULL), "-1");
+        (void)start_with(&stored, 1, RETENTION, "1000");
+        assert_string_equal(start_with(&stored, 1, RETENTION, NULL), "1000");
 }
 
 static void a_broker_that_has_dropped_a_short_retention_does_not_return_to_it(void **state)
 {
         cleanup_with(znode_config_done) struct znode_config stored = {0};
-        const char *key = "log.retention.ms";
-        struct broker_config file = {.broker_id = 1};
 
         (void)state;
-        take(&stored, "2", key, NULL);
-        take(&stored, "1", key, "1000");
-        assert_int_equal(remembered_take_file(&stored, &file), 1);
-        take(&stored, "2", key, "1000");
-        assert_null(remembered_value(&file, &stored, key));
+        (void)start_with(&stored, 2, RETENTION, NULL);
+        (void)start_with(&stored, 1, RETENTION, "1000");
+        (void)start_with(&stored, 1, RETENTION, NULL);
+        (void)start_with(&stored, 2, RETENTION, "1000");
+        assert_string_equal(start_with(&stored, 1, RETENTION, NULL), "none");
+}
+
+static void an_older_broker_that_lacks_the_key_counts_with_the_default_in_any_order(void **state)
+{
+        (void)state;
+        for (int order = 0; order < 2; order++) {
+                cleanup_with(znode_config_done) struct znode_config stored = {0};
+
+                ask(&stored, "1", NULL, order ? "1" : NULL);
+                ask(&stored, "2", NULL, order ? NULL : "1");
+                for (int broker = 1; broker <= 3; broker++)
+                        assert_string_equal(start_with(&stored, broker, RETENTION, NULL), "none");
+        }
+}
+
+static void an_uncovered_synonym_shortens_nothing(void **state)
+{
+        static const struct {
+                const char *cover, *covered, *kept, *changed;
+        } cases[] = {
+                {RETENTION "=-1", "log.retention.hours=1", "-1", "log.retention.hours=2"},
+                {RETENTION "=-1", "log.retention.minutes=1", "-1", RETENTION "=60000"},
+                {"log.retention.minutes=100000", "log.retention.hours=1", "6000000000",
+                 "log.retention.minutes=60"},
+                {RETENTION "=86400000", "log.retention.hours=1", "604800000", "log.retention.hours=2"},
+                {RETENTION "=1000", "log.retention.hours=720", "none", "log.retention.hours=2"},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                cleanup_with(znode_config_done) struct znode_config stored = {0};
+
+                (void)start(&stored, 2, RETENTION, NULL, NULL);
+                (void)start(&stored, 1, RETENTION, cases[i].covered, cases[i].cover);
+                for (int broker = 1; broker <= 3; broker++)
+                        assert_string_equal(start(&stored, broker, RETENTION, cases[i].covered, NULL),
+                                            cases[i].kept);
+                assert_string_equal(start(&stored, 1, RETENTION, cases[i].covered, cases[i].changed), "none");
+        }
+}
+
+static void an_upgrade_may_uncover_a_synonym(void **state)
+{
+        cleanup_with(znode_config_done) struct znode_config stored = {0};
+
+        (void)state;
+        ask(&stored, "2", "-1", "168");
+        for (int broker = 1; broker <= 2; broker++)
+                assert_string_equal(start(&stored, broker, RETENTION, "log.retention.hours=168", NULL), "-1");
+}
+
+static void a_synonym_that_stands_alone_is_explicit(void **state)
+{
+        cleanup_with(znode_config_done) struct znode_config stored = {0};
+
+        (void)state;
+        ask(&stored, "2", "3600000", "1");
+        ask(&stored, "3", NULL, "720");
+        assert_string_equal(start(&stored, 1, RETENTION, NULL, NULL), "2592000000");
+        assert_string_equal(start(&stored, 2, RETENTION, "log.retention.hours=1", NULL), "none");
 }
 
 static void each_broker_keeps_its_own_cleanup_policy(void **state)
 {
-        static const char *const policies[] = {"delete", "compact", NULL, "compact,delete"};
+        static const char *const policies[] = {NULL, "compact", "delete", "compact,delete", NULL};
         cleanup_with(znode_config_done) struct znode_config stored = {0};
-        const char *key = "log.cleanup.policy";
 
         (void)state;
-        for (size_t i = 0; i < ARRAY_SIZE(policies); i++)
-                take(&stored, (char[]){(char)('0' + i), '\0'}, key, policies[i]);
-        for (size_t i = 0; i <= ARRAY_SIZE(policies); i++) {
-                const struct broker_config file = {.broker_id = (int32_t)i};
-
-                /* The last one is new, and takes the policy from before the disagreement. */
-                assert_string_equal(remembered_value(&file, &stored, key) ?: "none",
-                                    policies[i % ARRAY_SIZE(policies)] ?: "none");
-        }
+        for (int i = 0; i < 4; i++)
+                (void)start_with(&stored, i, POLICY, policies[i]);
+        for (int i = 0; i < 5; i++)
+                assert_string_equal(start_with(&stored, i, POLICY, NULL), policies[i] ?: "none");
+        for (int i = 0; i < 5; i++)
+                (void)start_with(&stored, i, POLICY, "compact");
+        assert_string_equal(start_with(&stored, 5, POLICY, NULL), "compact");
 }
 
 int main(void)
@@ -103,6 +194,10 @@ int main(void)
                 cmocka_unit_test(one_file_takes_nothing_from_the_brokers_that_lack_the_key),
                 cmocka_unit_test(a_broker_cannot_take_back_what_the_others_have_adopted),
                 cmocka_unit_test(a_broker_that_has_dropped_a_short_retention_does_not_return_to_it),
+                cmocka_unit_test(an_older_broker_that_lacks_the_key_counts_with_the_default_in_any_order),
+                cmocka_unit_test(an_uncovered_synonym_shortens_nothing),
+                cmocka_unit_test(an_upgrade_may_uncover_a_synonym),
+                cmocka_unit_test(a_synonym_that_stands_alone_is_explicit),
                 cmocka_unit_test(each_broker_keeps_its_own_cleanup_policy),
         };
 
