@@ -1,5 +1,5 @@
-/* The terms of one stop. They pass whole from the caller, through the sidecar and its driver, to the
- * controller that moves the leaders. sidecar/stop/plan_core.h sets them. Plain data; any thread. */
+/* The terms of one stop. They pass from the caller to the sidecar, whose driver sends the controller those
+ * that it needs to move the leaders. sidecar/stop/plan_core.h sets them. Plain data; any thread. */
 #pragma once
 
 #include <stdint.h>
