@@ -20,7 +20,7 @@ struct querier {
 
 /* The remedy if a broker's admin API rejects a query with 401. */
 #define QUERY_TOKEN_FIX                                                                                      \
-        "run this as root on a broker's host, or name a file with the current token in "                     \
+        "run this as root on a running broker's host, or name a file with the current token in "             \
         "STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE"
 
 struct controller_result {

@@ -253,7 +253,12 @@ static int drop_host_settings(const char *verb, const struct sidecar_config *fil
         t->match = match_host(file, t);
         if (t->match == CLUSTER_SAME)
                 return 0;
-        /* Without proof the token stays: the local broker may be down, or this host may have none. */
+        /* The local broker may merely be down, so the deadline and policies stay. The token would be lost for
+         * good if the address were another cluster's. */
+        if (t->match == CLUSTER_UNPROVEN && !variable(SIDECAR_ENV_PREFIX "ADMIN_TOKEN_FILE")) {
+                t->config.admin_token_file[0] = '\0';
+                free(TAKE_PTR(t->config.token));
+        }
         if (t->match == CLUSTER_OTHER) {
                 /* These CAs have just verified that cluster. */
                 cleanup_with(freep) char *ca_file = TAKE_PTR(t->config.admin_ca_file);

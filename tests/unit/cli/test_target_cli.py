@@ -154,6 +154,18 @@ class TargetTest(SidecarCase):
                 sent = {r["token"] for r in self.requests(cluster, "/v1/")[before:]}
                 self.assertEqual(sent, {None} | tokens, (command, result))
 
+    def test_a_change_needs_proof_or_a_named_token_while_the_hosts_broker_is_down(self):
+        (self.etc / "token").write_text("secret\n")
+        del self.env["STEPDOWN_SIDECAR_ADMIN_ENDPOINTS"]
+        self.configure(f"admin.endpoints: http://{CLOSED}\nadmin.token.file: /etc/token\n")
+        roll = ("roll", "--dry-run", "--host-command", "true", "--state", self.dir + "/roll")
+        for command in (("drain", "1", "--wait"), ("demote", "1"), roll):
+            for env in ({}, {"STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE": "/etc/token"}):
+                before = len(self.requests(self.other, "/v1/"))
+                result = self.tool(*command, "--endpoints", self.other, **env)
+                sent = {r["token"] for r in self.requests(self.other, "/v1/")[before:]}
+                self.assertEqual(sent - {None}, {"Bearer secret"} if env else set(), (command, result))
+
     def test_a_query_sends_the_hosts_token_only_with_proof_of_the_cluster(self):
         (self.etc / "token").write_text("secret\n")
         self.fake(servers=[{"role": "controller", "cluster_id": "local", "closed": True}])
