@@ -39,6 +39,17 @@ static int32_t turn_bytes(const struct link *k, int32_t most)
         return round_trip_us < NEAR_US ? 0 : (int32_t)MIN(bytes, (double)most);
 }
 
+/* One noisy period must neither condemn a follower nor start the wait for a slow one again. A new leader
+ * epoch, as in a move, makes it pause for a moment, so a link that is nearly full loses little. */
+static int64_t slowness_of(bool was_outpaced, int64_t busy_us, int64_t length_us)
+{
+        int64_t missing_us = length_us / 100 * FULL_PERCENT - busy_us;
+
+        if (!was_outpaced)
+                return -2 * length_us;
+        return missing_us <= 0 ? length_us : -MIN(4 * missing_us, 2 * length_us);
+}
+
 static void end_period(struct link *k, struct link_limits limits, int64_t now_us)
 {
         int64_t length_us = now_us - k->period.began_us;
@@ -51,11 +62,7 @@ static void end_period(struct link *k, struct link_limits limits, int64_t now_us
                 k->speed = MAX((int64_t)((double)k->period.bytes * 1e6 / (double)busy_us), INT64_C(1));
         k->is_full = busy_us >= length_us / 100 * FULL_PERCENT;
         k->turn_bytes = turn_bytes(k, limits.response_bytes);
-        /* One noisy period must neither condemn a follower nor start the wait for a slow one again. */
-        if (atomic_exchange(&k->was_outpaced, false) && k->is_full)
-                slow_ms += length_us / 1000;
-        else
-                slow_ms -= 2 * length_us / 1000;
+        slow_ms += slowness_of(atomic_exchange(&k->was_outpaced, false), busy_us, length_us) / 1000;
         k->slow_ms = MIN(MAX(slow_ms, INT64_C(0)), limits.lag_max_ms);
         k->is_condemned = slow_ms >= limits.lag_max_ms || (k->is_condemned && slow_ms > 0);
         k->period.began_us = now_us;

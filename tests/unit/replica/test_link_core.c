@@ -112,6 +112,18 @@ static void slowness_outlasts_a_good_period_and_ends_when_the_link_recovers(void
         assert_int_equal(k.slow_ms, 0);
 }
 
+static void a_short_pause_costs_a_slow_follower_no_more_than_its_period(void **)
+{
+        struct link k = {0};
+        int64_t before_ms;
+
+        copy(&k, MB, 1000, 0, 10000, true);
+        before_ms = k.slow_ms;
+        copy(&k, MB, 1000, 600, 1600, true);
+        copy(&k, MB, 1000, 0, 3000, true);
+        assert_true(k.slow_ms > before_ms);
+}
+
 static void each_follower_has_its_own_entry_until_the_table_is_full(void **)
 {
         static struct links all;
@@ -132,6 +144,7 @@ int main(void)
                 cmocka_unit_test(a_quick_connection_does_not_hide_the_long_responses_of_others),
                 cmocka_unit_test(a_copy_that_may_be_throttled_adds_to_the_speed_but_never_fills_the_link),
                 cmocka_unit_test(slowness_outlasts_a_good_period_and_ends_when_the_link_recovers),
+                cmocka_unit_test(a_short_pause_costs_a_slow_follower_no_more_than_its_period),
                 cmocka_unit_test(each_follower_has_its_own_entry_until_the_table_is_full),
         };
 
