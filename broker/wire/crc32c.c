@@ -126,6 +126,8 @@ static inline uint32_t crc_of_1(uint32_t crc, uint8_t byte)
 
 #ifdef WITH_CRC
 
+#define PREFETCH_BYTES 12288
+
 bool crc32c_hardware_available(void)
 {
         return has_instruction();
@@ -137,7 +139,12 @@ WITH_CRC static uint32_t three_lanes(uint32_t crc, const uint8_t *p)
 {
         uint32_t a = crc, b = 0, c = 0;
 
-        for (const uint8_t *end = p + LANE_BYTES; p < end; p += 8) {
+        /* A batch from the page cache is not in the CPU's, and the lanes hide its order from the prefetcher.
+         * The next batch usually follows it, and a prefetch cannot fault. */
+        uintptr_t ahead = (uintptr_t)p + PREFETCH_BYTES;
+
+        for (const uint8_t *end = p + LANE_BYTES; p < end; p += 8, ahead += 3 * 8) {
+                __builtin_prefetch((const void *)ahead, 0, 2); // NOLINT(performance-no-int-to-ptr)
                 a = crc_of_8(a, load_le64(p));
                 b = crc_of_8(b, load_le64(p + LANE_BYTES));
                 c = crc_of_8(c, load_le64(p + 2 * LANE_BYTES));
