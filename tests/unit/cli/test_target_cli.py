@@ -156,7 +156,6 @@ class TargetTest(SidecarCase):
 
     def test_a_change_needs_proof_or_a_named_token_while_the_hosts_broker_is_down(self):
         (self.etc / "token").write_text("secret\n")
-        del self.env["STEPDOWN_SIDECAR_ADMIN_ENDPOINTS"]
         self.configure(f"admin.endpoints: http://{CLOSED}\nadmin.token.file: /etc/token\n")
         roll = ("roll", "--dry-run", "--host-command", "true", "--state", self.dir + "/roll")
         for command in (("drain", "1", "--wait"), ("demote", "1"), roll):
