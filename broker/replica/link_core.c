@@ -89,6 +89,10 @@ void link_on_fetch(struct link *k, const struct link_response *previous, struct 
 
         assert(previous->bytes >= 0 && previous->busy_before_us <= k->busy_us);
         k->period.bytes += previous->bytes;
+        /* After so long the follower has been absent, or has had nothing to follow here. As a measurement it
+         * would condemn a healthy link for as long again, and the lag limit has dealt with a real one. */
+        if (took_us > limits.lag_max_ms * 1000)
+                took_us = 0;
         if (took_us > 0) {
                 int64_t busy_us = MAX(took_us - k->round_trip_us, took_us / LEAST_BUSY_DIVISOR);
 

@@ -124,6 +124,15 @@ static void a_short_pause_costs_a_slow_follower_no_more_than_its_period(void **)
         assert_true(k.slow_ms > before_ms);
 }
 
+static void an_absence_is_no_slowness(void **)
+{
+        struct link k = {0};
+
+        copy(&k, MB, 3 * LAG_MAX_MS, 0, 3 * LAG_MAX_MS, true);
+        assert_false(k.is_condemned || k.is_full);
+        assert_int_equal(k.slow_ms, 0);
+}
+
 static void each_follower_has_its_own_entry_until_the_table_is_full(void **)
 {
         static struct links all;
@@ -145,6 +154,7 @@ int main(void)
                 cmocka_unit_test(a_copy_that_may_be_throttled_adds_to_the_speed_but_never_fills_the_link),
                 cmocka_unit_test(slowness_outlasts_a_good_period_and_ends_when_the_link_recovers),
                 cmocka_unit_test(a_short_pause_costs_a_slow_follower_no_more_than_its_period),
+                cmocka_unit_test(an_absence_is_no_slowness),
                 cmocka_unit_test(each_follower_has_its_own_entry_until_the_table_is_full),
         };
 
