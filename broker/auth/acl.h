@@ -37,6 +37,9 @@ enum acl_operation {
 #define ACL_EVERYTHING     (ACL_BIT(N_ACL_OPERATIONS) - 1)
 #define ACL_CLUSTER_NAME   "kafka-cluster"
 #define ACL_NAME_MAX_BYTES 512
+#define ACL_OPERATIONS_HELP                                                                                  \
+        "All, Read, Write, Create, Delete, Alter, Describe, ClusterAction, DescribeConfigs, AlterConfigs "   \
+        "and IdempotentWrite"
 
 /* By number, as spelled in znodes; NULL-terminated. */
 extern const char *const acl_resource_names[],

@@ -25,6 +25,7 @@ const struct cli_verb *const cli_verbs[] = {
         &cli_verb_credentials,
         &cli_verb_users,
         &cli_verb_acls,
+        &cli_verb_apply,
         &cli_verb_produce,
         &cli_verb_consume,
         &cli_verb_unclean_election,

@@ -6,6 +6,7 @@ fuzz_targets = {
     'admin_answer': sidecar_dep,
     'admission_review': sidecar_dep,
     'api_request': api_dep,
+    'apply_file': cli_dep,
     'backup': cli_dep,
     'cli_file': cli_dep,
     'cli_records': cli_dep,

@@ -129,7 +129,9 @@ COVERAGE = {
     "sidecar/cli/protect/exposure* broker/zk/zk_protect*": cluster("exposure"),
     "sidecar/cli/credentials/*": cluster("credentials"),
     "broker/transport/* broker/server/listening*": cluster("certificate_renewal"),
-    "sidecar/cli/security/*": cluster("authorization securing"),
+    "sidecar/cli/security/*": cluster("apply authorization securing"),
+    "sidecar/cli/apply/*": unit("fuzz/apply_file") + cluster("apply") + jobs("kafka-all", "apply"),
+    "sidecar/cli/common/yaml_json.*": unit("fuzz/apply_file fuzz/kubeconfig") + cluster("apply kubeconfig"),
     "sidecar/cli/roll/*":
         unit("cli/probe_core cli/roll_* fuzz/roll fuzz/kubeconfig") + cluster("kubeconfig racks reassigning_roll roll"),
     "sidecar/cli/kafka/* sidecar/cli/topics/* sidecar/cli/reassign/*":

@@ -24,6 +24,7 @@ extern const struct cli_verb cli_verb_groups;
 extern const struct cli_verb cli_verb_credentials;
 extern const struct cli_verb cli_verb_users;
 extern const struct cli_verb cli_verb_acls;
+extern const struct cli_verb cli_verb_apply;
 extern const struct cli_verb cli_verb_reassign;
 extern const struct cli_verb cli_verb_rebalance;
 extern const struct cli_verb cli_verb_decommission;

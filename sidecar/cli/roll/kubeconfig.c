@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/fs.h"
-#include "cli/roll/yaml_json.h"
+#include "cli/common/yaml_json.h"
 
 #define FILE_BYTES ((size_t)16 << 20)
 
@@ -113,7 +113,7 @@ static int merge_text(json_t *merged, const void *text, size_t len, const char *
 {
         static const char *const kinds[] = {"cluster", "user", "context"};
         json_auto_t *file = NULL;
-        int r = yaml_to_json(text, len, &file, why);
+        int r = yaml_to_json(text, len, false, &file, why);
 
         if (r == 0 && !json_is_object(file) && !json_is_null(file))
                 return reason_set(why, "expected a mapping with clusters, users and contexts");

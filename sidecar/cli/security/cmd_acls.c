@@ -183,8 +183,7 @@ static int run(const struct cli_verb *verb, int argc, char **argv)
         if (action < LIST || action > REMOVE)
                 return cli_usage(verb, "specify list, add or remove");
         if (parse_operations(o.operations) == 0)
-                return cli_usage(verb, "--operation takes All, Read, Write, Create, Delete, Alter, Describe, "
-                                       "ClusterAction, DescribeConfigs, AlterConfigs and IdempotentWrite");
+                return cli_usage(verb, "--operation takes " ACL_OPERATIONS_HELP);
         if (o.principal ? !strchr(o.principal, ':') : action != LIST)
                 return cli_usage(verb, "specify --principal User:NAME");
         if (action == ADD && (!o.operations || !names_resource(&o)))

@@ -1,30 +1,19 @@
 /* stepdown users: SCRAM credentials, through a broker or directly in ZooKeeper. */
-#include <sys/random.h>
-#include <unistd.h>
-
-#include "base/fs.h"
-#include "base/text.h"
 #include "cli/common/json_out.h"
 #include "cli/common/table.h"
 #include "cli/common/verbs.h"
+#include "cli/security/password.h"
 #include "cli/security/security_ask.h"
 #include "security/users.h"
 #include "zk/zk_auth.h"
 #include "zk/zk_protect.h"
 
-#define ITERATIONS         8192
-#define CHART_ITERATIONS   8209 /* the Helm chart's mark; see its scripts/set-users */
-#define PASSWORD_MAX_BYTES 1000
+#define CHART_ITERATIONS 8209 /* the Helm chart's mark; see its scripts/set-users */
 
 struct options {
         struct cluster_options where;
         const char *user, *mechanism, *password_file;
         bool protect_znodes;
-        int32_t iterations;
-};
-
-struct password {
-        const char *text;
         int32_t iterations;
 };
 
@@ -99,42 +88,13 @@ static int alter(struct cluster *c, const struct alter_user_scram_credentials_re
         return r;
 }
 
-static const char *read_password(const char *path, struct buf *content)
-{
-        char *text = NULL;
-        int r = 0;
-
-        if (!path && isatty(STDIN_FILENO))
-                text = getpass("Password: ");
-        else
-                r = fs_read_file(path ? path : "/dev/stdin", PASSWORD_MAX_BYTES, content);
-        if (r == 0 && content->len > 0 && !memchr(content->data, '\0', content->len))
-                text = (char *)buf_cstr(content);
-        if (text) {
-                text += text_bom_length(text, SIZE_MAX);
-                text[strcspn(text, "\r\n")] = '\0';
-        }
-        if (is_set(text))
-                return text;
-        (void)cli_fail(0, "users", "cannot read a password from %s: %s", path ? path : "standard input",
-                       r < 0 ? strerror(-r) : "it must be a non-empty line of UTF-8");
-        return NULL;
-}
-
 /* One request per mechanism: Kafka accepts only one change per user. */
 static int set(struct cluster *c, const char *user, enum sasl_mechanism m, struct password password)
 {
-        uint8_t salt[32], salted[SCRAM_KEY_MAX_BYTES];
-        struct alter_user_scram_credentials_request_upsertion u = {wire_str(user),
-                                                                   (int8_t)m,
-                                                                   password.iterations,
-                                                                   {salt, sizeof(salt)},
-                                                                   {salted, (int32_t)scram_key_bytes(m)}};
+        struct alter_user_scram_credentials_request_upsertion u;
 
-        if (getrandom(salt, sizeof(salt), 0) != sizeof(salt) ||
-            scram_salt_password(m, password.text, u.salt, password.iterations, salted) < 0)
-                return -EIO;
-        return alter(c, &(struct alter_user_scram_credentials_request){.upsertions = {&u, 1}});
+        return password_upsertion(user, m, password, &c->arena, &u)
+                       ?: alter(c, &(struct alter_user_scram_credentials_request){.upsertions = {&u, 1}});
 }
 
 /* The first users precede the first broker, which would otherwise create it. */
@@ -212,8 +172,9 @@ static int change(struct cluster *c, const char *user, bool deletes, int only, s
 static int run(const struct cli_verb *verb, int argc, char **argv)
 {
         cleanup_with(cluster_closep) struct cluster c = {0};
-        struct options o = {.where = CLUSTER_DEFAULTS, .iterations = ITERATIONS};
-        cleanup_with(buf_donep) struct buf content = {0};
+        struct options o = {.where = CLUSTER_DEFAULTS, .iterations = PASSWORD_ITERATIONS};
+        cleanup_with(arena_donep) struct arena secrets = {0};
+        struct reason why;
         const char *password = NULL;
         int n_args, mechanism, r;
 
@@ -225,8 +186,8 @@ static int run(const struct cli_verb *verb, int argc, char **argv)
         if (o.mechanism && mechanism != SASL_SCRAM_SHA_256 && mechanism != SASL_SCRAM_SHA_512)
                 return cli_usage(verb, "--mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512");
         /* Before the login, for which root may give up its rights and its terminal. */
-        if (strcmp(argv[1], "set") == 0 && !(password = read_password(o.password_file, &content)))
-                return CLI_USAGE;
+        if (strcmp(argv[1], "set") == 0 && !(password = password_read(o.password_file, &secrets, &why)))
+                return cli_fail(CLI_USAGE, verb->name, "%s", why.text);
         r = cluster_open(&c, verb->name, &o.where);
         if (r != CLI_OK)
                 return r;

@@ -44,6 +44,7 @@ nav:
       - operating/restart.md
       - operating/maintenance.md
       - operating/scaling.md
+      - operating/apply.md
       - operating/monitoring.md
       - operating/upgrades.md
   - Runbooks:

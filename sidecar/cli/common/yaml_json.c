@@ -1,4 +1,4 @@
-#include "cli/roll/yaml_json.h"
+#include "cli/common/yaml_json.h"
 
 #include <string.h>
 #include <yaml.h>
@@ -12,6 +12,7 @@
 struct conversion {
         yaml_document_t document;
         size_t bytes;
+        bool is_strict;
         struct reason *why;
 };
 
@@ -50,7 +51,7 @@ static json_t *convert_sequence(struct conversion *c, const yaml_node_t *node, i
 // NOLINTNEXTLINE(misc-no-recursion): limited by DEPTH_MAX
 static json_t *convert_mapping(struct conversion *c, const yaml_node_t *node, int depth)
 {
-        json_auto_t *object = json_object();
+        json_auto_t *object = json_object(), *merged = NULL;
 
         for (const yaml_node_pair_t *p = node->data.mapping.pairs.start; p < node->data.mapping.pairs.top;
              p++) {
@@ -61,11 +62,19 @@ static json_t *convert_mapping(struct conversion *c, const yaml_node_t *node, in
                         return NULL;
                 if (!name)
                         return reject(c, node, "a key is not a string");
-                if (strcmp(name, "<<") == 0)
-                        return reject(c, node, "YAML merge keys (<<) are not supported; write the keys out");
+                if (c->is_strict && json_object_get(object, name))
+                        return reject(c, yaml_document_get_node(&c->document, p->key),
+                                      "this key is repeated; combine its two entries");
                 if (json_object_set_new_nocheck(object, name, convert(c, p->value, depth + 1)) < 0)
                         return NULL;
         }
+        merged = json_incref(json_object_get(object, "<<"));
+        if (!merged)
+                return TAKE_PTR(object);
+        (void)json_object_del(object, "<<");
+        for (size_t i = 0; i < MAX(json_array_size(merged), (size_t)1); i++)
+                if (json_object_update_missing(object, json_array_get(merged, i) ?: merged) < 0)
+                        return reject(c, node, "a merge key (<<) needs a mapping, or a list of them");
         return TAKE_PTR(object);
 }
 
@@ -108,10 +117,10 @@ static json_t *untyped(json_t *value, int depth)
         return TAKE_PTR(copy);
 }
 
-static json_t *parse_json(const char *text, size_t len)
+static json_t *parse_json(const char *text, size_t len, bool is_strict)
 {
         size_t bom = text_bom_length(text, len);
-        json_auto_t *tree = json_loadb(text + bom, len - bom, 0, NULL);
+        json_auto_t *tree = json_loadb(text + bom, len - bom, is_strict ? JSON_REJECT_DUPLICATES : 0, NULL);
 
         return untyped(tree, 0);
 }
@@ -136,9 +145,26 @@ static int check_depth(const void *text, size_t len, struct reason *why)
         return 0;
 }
 
-int yaml_to_json(const void *text, size_t len, json_t **ret, struct reason *why)
+/* A document after the first would be ignored silently. Empty ones hide nothing. */
+static bool has_more(struct conversion *c, yaml_parser_t *parser)
 {
-        struct conversion c = {.why = why};
+        bool has_ended = false, is_empty = true;
+
+        while (!has_ended && is_empty && yaml_parser_load(parser, &c->document)) {
+                const yaml_node_t *root = yaml_document_get_root_node(&c->document);
+
+                has_ended = !root;
+                is_empty = !root || (root->type == YAML_SCALAR_NODE && root->data.scalar.length == 0);
+                yaml_document_delete(&c->document);
+        }
+        if (!has_ended)
+                reason_format(c->why, "it has several YAML documents; combine them into one");
+        return !has_ended;
+}
+
+int yaml_to_json(const void *text, size_t len, bool is_strict, json_t **ret, struct reason *why)
+{
+        struct conversion c = {.why = why, .is_strict = is_strict};
         json_t *tree = NULL;
         yaml_parser_t parser;
 
@@ -149,6 +175,8 @@ int yaml_to_json(const void *text, size_t len, json_t **ret, struct reason *why)
         if (yaml_parser_load(&parser, &c.document)) {
                 tree = convert(&c, 1, 0);
                 yaml_document_delete(&c.document);
+                if (tree && is_strict && has_more(&c, &parser))
+                        json_decref(TAKE_PTR(tree));
         } else if (parser.error == YAML_READER_ERROR) {
                 reason_format(why, "byte %zu: %s; save the file as UTF-8", parser.problem_offset,
                               parser.problem);
@@ -158,7 +186,7 @@ int yaml_to_json(const void *text, size_t len, json_t **ret, struct reason *why)
         }
         /* JSON has surrogate pairs and long keys, which YAML 1.1 lacks. */
         if (parser.error != YAML_NO_ERROR)
-                tree = parse_json(text, len);
+                tree = parse_json(text, len, is_strict);
         yaml_parser_delete(&parser);
         if (!tree)
                 return -EINVAL;
