@@ -1,10 +1,12 @@
 """The secured release of docs/operating/kubernetes.md, on nodes that enforce no NetworkPolicy."""
 
 import json
+import re
 
 import yaml
 
 import cluster as c
+import manual_page
 import secured_application as application
 from existing_unit import commands, first_block
 from helm_case import COMMON, ZONE
@@ -59,8 +61,18 @@ class SecuredCase(ReleaseCase):
                          {"hook": "unknown"}, doctor)  # a pod cannot see its own preStop hook
 
     def add_application(self):
+        """By hand, which works with the chart of any release."""
+        self.kubectl("exec", "stepdown-0", "-c", "broker", "--", "bash", "-ec", application.PREPARE)
+
+    def declare_application(self):
         (self.client.dir / "billing.password").write_text(application.PASSWORD)
         self.shell(*commands("Connect clients"))
+        blocks = re.findall(r"(?s)```yaml\n(apply:.*?)```", manual_page.read("operating/kubernetes.md"))
+        self.save_values(**yaml.safe_load(*blocks))
+
+    def await_application(self):
+        c.wait_for("its Job has succeeded, and is gone", lambda: not self.kubectl(
+            "get", "jobs", "-l", "app.kubernetes.io/component=apply", "-o", "name").stdout, 400, 1)
 
     def writing(self):
         ca_file = self.client.dir / "credentials/cluster/ca.crt"
@@ -74,9 +86,10 @@ class SecuredCase(ReleaseCase):
     def install_long_ago(self, script):
         """So that the same commands renew the certificate today."""
         self.assertEqual(len(script.splitlines()), 3)
+        self.declare_application()
         self.shell(f"faketime -f -340d {script}")
+        self.await_application()
         self.wait_ready(self.namespace, 6)
-        self.add_application()
         self.assert_closed()
         for pod in self.brokers():
             self.assert_doctor_is_content(pod)

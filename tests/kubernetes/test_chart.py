@@ -294,6 +294,20 @@ class Chart(unittest.TestCase):
                          for x in pod["spec"]["containers"] + pod["spec"].get("initContainers", [])]
         self.assertEqual(cpus, ["3"] * 7)
 
+    def test_the_value_apply_reaches_its_job_unchanged_and_restarts_no_broker(self):
+        def render(values):
+            return {d["kind"] + d["metadata"]["name"][:14]: d
+                    for d in filter(None, yaml.safe_load_all(template(EVERYTHING | values).stdout))}
+
+        wanted = {"topics": {"a": {"configs": {"retention.ms": 2592000000}}, "b": {}}, "acls": [], "quotas": [],
+                  "users": {"c": {"password-file": "login/c"}}}
+        before, after = render({}), render({"apply": wanted | {"allowDeletion": ["a"]}})
+        self.assertEqual(after.keys() - before.keys(), {"Jobstepdown-apply", "ConfigMapstepdown-apply"})
+        self.assertEqual(after["StatefulSetstepdown"]["spec"], before["StatefulSetstepdown"]["spec"])
+        data = after["ConfigMapstepdown-apply"]["data"]
+        self.assertEqual((yaml.safe_load(data["apply.yaml"]), data["allow-deletion"]), (wanted, "a"))
+        self.assertIn("2592000000\n", data["apply.yaml"])
+
     def test_bad_values_are_explained(self):
         for values, message in (
             ({"image": ""}, "--set image="),
@@ -308,6 +322,11 @@ class Chart(unittest.TestCase):
             ({"replicas": 2}, "default.replication.factor in config exceeds replicas (2)"),
             ({"config": {"listeners": "SSL://:1"}}, "use tls, sasl and external"),
             ({"external": {"serviceType": "Nodeport"}}, "LoadBalancer"),
+            ({"external": {"domain": "a.example"}}, "external.insecure=true"),
+            ({"external": {"serviceType": "NodePort"}, "tls": {"secretName": "a"}}, "external.insecure=true"),
+            ({"external": {"domain": "a.example"}, "sasl": {"secretName": "a"}}, "external.insecure=true"),
+            ({"apply": {"users": {"a": {"password-file": "a.password"}}}}, "SECRET/KEY"),
+            ({"apply": {"users": {"broker": {"password-file": "a/b"}}}}, "must not have the user broker"),
             ({"roll": {"automatik": True}}, "automatik"),
             ({"affinity": {"nodeAfinity": {}}}, "nodeAfinity"),
             ({"zookeeper": {"connect": "a", "priorityClass": "x"}}, "priorityClass"),

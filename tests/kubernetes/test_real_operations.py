@@ -149,7 +149,7 @@ class Platform(ReleaseCase):
         tool.write_text(tool.read_text().replace(" -m -n ", " -m nsenter --net=/run/netns/outside "))
         self.client.bootstrap = f"{NODE_ADDRESS}:30093"
 
-        self.install(external={"serviceType": "NodePort", "bootstrap": True})
+        self.install(external={"serviceType": "NodePort", "bootstrap": True, "insecure": True})
         loads, before = self.start_loads(), self.uids()
         self.upgrade(config={"num.partitions": 2})
         self.assertFalse(before & self.uids())

@@ -13,11 +13,23 @@ TIER = "release"
 
 
 class Rendered(SecuredCase):
-    def test_the_same_commands_install_it_and_renew_its_certificate(self):
+    def await_roll(self, output):
+        self.wait_job(next(word for word in output.split() if "stepdown-roll-" in word))
+
+    def test_the_same_commands_install_it_with_an_application_upgrade_it_and_roll_it_back(self):
         self.install_long_ago(WITH_RENDERED_MANIFESTS)
+        first = dict(self.values)
         with self.writing():
-            self.change_and_renew(WITH_RENDERED_MANIFESTS, lambda output: self.wait_job(
-                next(word for word in output.split() if "stepdown-roll-" in word)))
+            self.save_values(apply=first["apply"] | {"quotas": [{"user": "billing", "producer_byte_rate": 50000000}]})
+            self.change_and_renew(WITH_RENDERED_MANIFESTS, self.await_roll)
+            self.await_application()
+            self.assertIn("50000000", self.kubectl("exec", "stepdown-0", "-c", "broker", "--", "stepdown", "configs",
+                                                   "describe", "--entity-type", "users").stdout)
+            before, self.values = self.uids(), first
+            self.save_values()
+            self.await_roll(self.shell(WITH_RENDERED_MANIFESTS).stdout)
+            self.wait_brokers(3, replacing=before)
+            self.await_application()
 
     def test_a_cold_start_closes_the_znodes_only_if_some_may_be_open(self):
         def writes_of_cold_start(**values):

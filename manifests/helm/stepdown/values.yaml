@@ -15,6 +15,15 @@ security:
   # znodes. The values tls, sasl, admin, zookeeper.secretName and config override their parts.
   secretName: ""
 
+# Topics, users, ACLs and quotas, in the format of `stepdown apply`. A password-file is SECRET/KEY. A Job makes the
+# cluster match them, and removes nothing.
+apply:
+  topics: {}
+  users: {}
+  acls: []
+  quotas: []
+  allowDeletion: []  # the topics whose new settings may delete records
+
 commonLabels: {}  # of every object and pod, but not of the claims
 serviceAccount:
   annotations: {}  # of the brokers' account and of the Jobs'
@@ -126,6 +135,7 @@ sasl:
 external:
   # Enables a listener on port 9094 with one Service per broker. Broker N advertises stepdown-N.DOMAIN:9094.
   domain: ""
+  insecure: false  # allow it without TLS or without logins
   tlsSecretName: ""  # a Secret with another tls.crt and tls.key for this listener
   # LoadBalancer, ClusterIP or NodePort. NodePort enables the listener even without a domain: broker N then advertises
   # its node's IPv4 address. Its port is firstNodePort + N.

@@ -22,6 +22,10 @@
 {{- fail "external.tlsSecretName needs an external listener with TLS: set external.domain, and security.secretName or tls.secretName" }}
 {{- end }}
 
+{{- if and (include "stepdown.externalAddress" .) (ne (include "stepdown.protocol" .) "SASL_SSL") (not .Values.external.insecure) }}
+{{- fail "the external listener would lack TLS or logins: set security.secretName, or accept that with external.insecure=true" }}
+{{- end }}
+
 {{- $managed := dict
   "broker.id" "the pod's ordinal is the ID" "node.id" "the pod's ordinal is the ID"
   "listeners" "use tls, sasl and external" "advertised.listeners" "use external.domain"
