@@ -1,15 +1,17 @@
 """The procedures of docs/operating/production.md and security.md, run by real Ansible against hosts with systemd."""
 
 import json
+import os
 import re
 import shutil
 import sys
 import unittest
+from unittest import mock
 
 import cluster as c
 import debs
 import secured_application as application
-from existing_unit import commands
+from existing_unit import commands, first_block
 from host_cluster import run
 from playbook_case import PlaybookCase, section
 
@@ -129,6 +131,28 @@ class FirstYear(PlaybookCase):
                           self.renew, self.change_admins_password, self.upgrade, self.lose_and_rebuild_a_host):
                 with self.step(event.__name__):
                     event()
+
+
+class NewestAnsible(PlaybookCase):
+    def test_it_installs_a_cluster_with_an_application_and_changes_both(self):
+        def changes(**options):
+            return re.findall(r"changed=(\d+)", self.play(PLAYBOOK_ONLY, **options))
+
+        programs = run(c.ROOT / "tests/support/setup", "ansible", timeout=600).stdout.strip()
+        self.enterContext(mock.patch.dict(os.environ, PATH=f"{programs}:{os.environ['PATH']}"))
+        self.offer(debs.built())
+        wanted = self.dir / "billing.yaml"
+        wanted.write_text(first_block("apply.md", "yaml"))
+        (self.dir / "billing.password").write_text(application.PASSWORD)
+        self.variables["stepdown_apply"] = wanted.name
+        self.play()
+        self.assertEqual(changes(), ["0"] * 3)
+        with self.writing():
+            wanted.write_text(wanted.read_text().replace("2592000000", "864000000"))
+            self.assertIn("would delete records", self.play(PLAYBOOK_ONLY, options="--check", fails=True))
+            self.assert_restarts([0, 3], PLAYBOOK_ONLY, stepdown_settings={"num.partitions": 2},
+                                 stepdown_allow_deletion=["orders"])
+        self.assertIn("864000000", self.as_admin("stepdown configs describe --topic orders").stdout)
 
 
 class LostHost(PlaybookCase):

@@ -18,3 +18,12 @@
       ansible.builtin.import_role:
         name: stepdown_cluster
         tasks_from: restart
+
+- name: Set up the applications
+  hosts: brokers
+  gather_facts: false
+  tasks:
+    - name: Apply their file
+      ansible.builtin.import_role:
+        name: stepdown_cluster
+        tasks_from: apply

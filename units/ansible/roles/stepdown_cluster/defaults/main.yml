@@ -7,5 +7,9 @@ stepdown_packages: "{{ inventory_dir }}/packages"
 stepdown_settings: {}
 stepdown_sidecar_settings: {}
 stepdown_zookeeper_settings: {}
+# A file for `stepdown apply` on the control node, which must reach the brokers' port 9092, and the topics whose new
+# settings may delete records.
+stepdown_apply: ""
+stepdown_allow_deletion: []
 # The limit of each wait.
 stepdown_deadline_seconds: 600
