@@ -117,8 +117,17 @@ static int store_dir(struct log_manager *m, struct managed_dir *d)
 
 int log_manager_store_starts(struct log_manager *m)
 {
-        int first = 0;
+        bool has_doomed;
+        int first;
 
+        pthread_mutex_lock(&m->lock);
+        has_doomed = m->doomed.n > 0;
+        pthread_mutex_unlock(&m->lock);
+        /* While a deleted log's directory is there, a start after a crash ignores the checkpoints of a new
+         * log with its name. This removes it, and the checkpoint's sync makes that last. */
+        first = has_doomed ? log_manager_write_recovery_points(m) : 0;
+        if (first < 0)
+                return first;
         for (size_t i = 0; i < m->n_dirs; i++) {
                 int r = store_dir(m, &m->dirs[i]);
 

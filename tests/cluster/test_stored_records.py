@@ -100,6 +100,21 @@ class Deletion(StoredCase):
         self.start_stopped()
         self.assertEqual(self.count_records("people"), len(partitions))
 
+    def test_a_deleted_topic_of_the_same_name_does_not_undo_a_deletion_in_a_crash(self):
+        self.place("again", [[1]], 1)
+        self.write("again")
+        self.cluster.client("topics", "delete", "again", "--bootstrap", self.cluster.bootstrap, check=True)
+        c.wait_for("the name is free", lambda: self.cluster.client(
+            "topics", "create", "again", "--replica-assignment-list", 1, "--bootstrap", self.cluster.bootstrap
+        ).returncode == 0)
+        for _ in range(3):
+            self.write("again")
+        with Link(self.cluster[1], 60) as link:
+            link.ask(DELETE_RECORDS, 0, k.array([k.string("again") + k.array([k.i32(0) + k.i64(2)])]) + k.i32(50000))
+        self.cluster[1].kill()
+        self.start_stopped()
+        self.assertEqual(self.count_records("again"), 1)
+
     def test_a_replica_that_missed_a_deletion_has_stored_it_when_it_joins_the_isr(self):
         self.place("missed", [(1, 2, 3)])
         for _ in range(3):
