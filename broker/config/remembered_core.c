@@ -272,6 +272,17 @@ static int take_statement(struct znode_config *stored, const struct statement *s
         return changed < 0 ? -ENOMEM : changed;
 }
 
+int remembered_take_past(struct znode_config *stored, const struct broker_config *file)
+{
+        char broker[TEXT_SIZE];
+        int changed = update(stored, text_of(file, "broker.id", broker), "");
+
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+                if (is_ranked(keys[i]) && !is_explicit(file, stored, keys[i]))
+                        changed |= take_value(stored, broker, keys[i], BY_DEFAULT);
+        return changed < 0 ? -ENOMEM : 0;
+}
+
 int remembered_take_file(struct znode_config *stored, const struct broker_config *file)
 {
         struct statement s = {0};
@@ -287,17 +298,17 @@ int remembered_take_file(struct znode_config *stored, const struct broker_config
         return take_statement(stored, &s);
 }
 
-/* NULL: the broker's file lacks @key. */
-static const char *file_value_of(const struct describe_configs_response_result *peer, const char *key,
-                                 char out[TEXT_SIZE])
+/* NULL: the broker reports no value of @key from @source. */
+static const char *value_of(const struct describe_configs_response_result *peer, const char *key,
+                            enum setting_source source, char out[TEXT_SIZE])
 {
         for (int32_t i = 0; i < peer->configs.n; i++)
                 for (int32_t k = 0; k < peer->configs.items[i].synonyms.n; k++) {
                         const struct describe_configs_response_synonym *s =
                                 &peer->configs.items[i].synonyms.items[k];
 
-                        if (s->source == SOURCE_FILE && wire_str_equal(s->name, key) && s->value.len >= 0 &&
-                            s->value.len < TEXT_SIZE &&
+                        if (s->source == (int8_t)source && wire_str_equal(s->name, key) &&
+                            s->value.len >= 0 && s->value.len < TEXT_SIZE &&
                             znode_text_valid(s->value.data, (size_t)s->value.len)) {
                                 wire_str_copy(out, TEXT_SIZE, s->value);
                                 return out;
@@ -311,10 +322,14 @@ static void read_retention(const struct describe_configs_response_result *peer, 
                            struct statement *s)
 {
         for (size_t i = 0; i < ARRAY_SIZE(synonyms); i++) {
-                const char *text = file_value_of(peer, synonyms[i].name, s->texts[ARRAY_SIZE(keys) + i]);
+                char *room = s->texts[ARRAY_SIZE(keys) + i];
+                const char *text = value_of(peer, synonyms[i].name, SOURCE_FILE, room);
                 char in_ms[24];
                 int64_t number;
 
+                /* Release 0.8 cannot tell the 168 hours of Kafka's sample file from the default. */
+                if (!text && s->values[at])
+                        text = value_of(peer, synonyms[i].name, SOURCE_DEFAULT, room);
                 if (!text || properties_int64(text, INT32_MIN, INT32_MAX, &number) < 0)
                         continue;
                 (void)snprintf(in_ms, sizeof(in_ms), "%" PRId64,
@@ -332,7 +347,7 @@ int remembered_take_peer(struct znode_config *stored, const struct describe_conf
 
         wire_str_copy(s.broker, sizeof(s.broker), peer->resource_name);
         for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
-                s.values[i] = file_value_of(peer, keys[i], s.texts[i]);
+                s.values[i] = value_of(peer, keys[i], SOURCE_FILE, s.texts[i]);
                 if (strcmp(keys[i], RETENTION) == 0)
                         read_retention(peer, i, &s);
                 s.values[i] = s.values[i] ?: BY_DEFAULT;

@@ -27,6 +27,9 @@ int64_t remembered_number(const struct broker_config *file, const struct znode_c
 /* The authorizer is never applied in place of the file's, because it needs the file's super.users. */
 bool remembered_lacks_authorizer(const struct broker_config *file, const struct znode_config *stored);
 
+/* Between the peers and its own file: this broker may have run with the default of a key that it lacks, so
+ * the others' shorter values must not replace that. -ENOMEM. */
+int remembered_take_past(struct znode_config *stored, const struct broker_config *file) must_check;
 /* Puts the file's explicit values into @stored. Returns whether that has changed anything, or -ENOMEM. */
 int remembered_take_file(struct znode_config *stored, const struct broker_config *file) must_check;
 /* Puts the explicit values of another broker's file into @stored, from its response with synonyms.

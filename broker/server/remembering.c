@@ -114,6 +114,8 @@ static void end_query(struct remembering *m, int r)
                 return;
         if (m->peer_error < 0 && is_patient(m))
                 fail(m, "sending DescribeConfigs to the other brokers", m->peer_error);
+        else if (remembered_take_past(&m->values, m->server->config) < 0)
+                fail(m, "writing " ZNODE_REMEMBERED, -ENOMEM);
         else
                 write_values(m);
 }

@@ -47,7 +47,7 @@ static void ask(struct znode_config *stored, const char *broker, const char *ms,
 {
         struct describe_configs_response_synonym synonyms[] = {
                 {wire_str(RETENTION), wire_str(ms ?: "0"), ms ? SOURCE_FILE : SOURCE_DEFAULT},
-                {wire_str("log.retention.hours"), wire_str(hours ?: "0"),
+                {wire_str("log.retention.hours"), wire_str(hours ?: "168"),
                  hours ? SOURCE_FILE : SOURCE_DEFAULT}};
         struct describe_configs_response_config config = {.name = wire_str(RETENTION),
                                                           .synonyms = {synonyms, 2}};
@@ -154,12 +154,27 @@ static void an_uncovered_synonym_shortens_nothing(void **state)
 
 static void an_upgrade_may_uncover_a_synonym(void **state)
 {
-        cleanup_with(znode_config_done) struct znode_config stored = {0};
-
         (void)state;
-        ask(&stored, "2", "-1", "168");
-        for (int broker = 1; broker <= 2; broker++)
-                assert_string_equal(start(&stored, broker, RETENTION, "log.retention.hours=168", NULL), "-1");
+        for (int is_reported = 0; is_reported < 2; is_reported++) {
+                cleanup_with(znode_config_done) struct znode_config stored = {0};
+
+                ask(&stored, "2", "-1", is_reported ? "168" : NULL);
+                for (int broker = 1; broker <= 2; broker++)
+                        assert_string_equal(
+                                start(&stored, broker, RETENTION, "log.retention.hours=168", NULL), "-1");
+        }
+}
+
+static void an_upgrade_shortens_nothing_on_a_broker_that_never_had_the_key(void **state)
+{
+        (void)state;
+        for (int is_longer = 0; is_longer < 2; is_longer++) {
+                cleanup_with(znode_config_done) struct znode_config stored = {0};
+
+                ask(&stored, "2", is_longer ? "-1" : "1000", NULL);
+                assert_int_equal(remembered_take_past(&stored, &(struct broker_config){.broker_id = 1}), 0);
+                assert_string_equal(start(&stored, 1, RETENTION, NULL, NULL), is_longer ? "-1" : "none");
+        }
 }
 
 static void a_synonym_that_stands_alone_is_explicit(void **state)
@@ -197,6 +212,7 @@ int main(void)
                 cmocka_unit_test(an_older_broker_that_lacks_the_key_counts_with_the_default_in_any_order),
                 cmocka_unit_test(an_uncovered_synonym_shortens_nothing),
                 cmocka_unit_test(an_upgrade_may_uncover_a_synonym),
+                cmocka_unit_test(an_upgrade_shortens_nothing_on_a_broker_that_never_had_the_key),
                 cmocka_unit_test(a_synonym_that_stands_alone_is_explicit),
                 cmocka_unit_test(each_broker_keeps_its_own_cleanup_policy),
         };
