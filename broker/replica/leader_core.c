@@ -426,6 +426,14 @@ bool leader_is_outpaced(const struct leader *l, const struct leader_replica *r)
         return r->link && r->link->is_full && count_faster(l, r) > 0;
 }
 
+/* Before the fetch is recorded. A new replica is left out, because its throttle decides its pace. */
+static void note_gain(const struct leader *l, const struct leader_replica *r, const struct leader_fetch *f)
+{
+        if (r->link && !r->in_isr && !r->added && f->pressure == PRESSURE_NONE && r->leo != LEO_UNKNOWN &&
+            f->offset < l->hw && f->offset - r->leo > 2 * (l->leo - r->last_fetch_leader_leo))
+                r->link->gained_ms = f->now_ms;
+}
+
 static void note_speed(const struct leader *l, struct leader_replica *r, const struct leader_fetch *f)
 {
         /* Once it has left the ISR it holds nobody back, but it would as soon as it returned. */
@@ -474,6 +482,7 @@ int leader_on_fetch(struct leader *l, const struct leader_fetch *f, struct leade
         if (f->repeated && r->leo != LEO_UNKNOWN && f->offset != r->leo)
                 return 0;
         ret->start_moved = f->log_start > r->log_start;
+        note_gain(l, r, f);
         update_progress(l, r, f);
         ret->lap = lap_on_fetch(&r->lap, f->offset, l->leo, f->now_ms);
         /* A backlog of several fetches is no reason to leave the ISR, as long as it does not grow. */

@@ -19,6 +19,7 @@ struct link {
         _Atomic int64_t fetched_ms;    /* any partition; a fetch session omits those that are idle */
         _Atomic int64_t round_trip_us; /* set by the caller; 0: unknown */
         _Atomic int64_t busy_us;       /* in all, with overlapping responses counted once */
+        _Atomic int64_t gained_ms;     /* set by a quiet partition whose backlog it is copying; 0: never */
         _Atomic bool was_outpaced;     /* set by the partitions, and cleared with each period */
 
         /* As of the last period. */

@@ -105,19 +105,23 @@ void write_window_on_append(struct write_window *w, const struct leader *l, int6
 }
 
 static bool deserves_way(const struct leader *l, const struct leader_replica *r, const struct lap_result *lap,
-                         int64_t took_ms)
+                         int64_t now_ms)
 {
         /* A steady producer that uses most of a link looks saturated too, but it leaves the rest free. */
         bool gains_alone = lap->written < lap->copied - lap->copied / 10;
         /* The producers pay for twice as long as a lap takes, so that must be bounded. */
-        bool is_too_far = took_ms > l->lag_max_ms;
+        bool is_too_far = now_ms - lap->began_ms > l->lag_max_ms;
         /* Its link is idle for a moment when it changes connections, just after it has left the ISR as slow.
          */
         bool is_slow = leader_is_outpaced(l, r) || (r->link && r->link->slow_ms > 0);
+        /* Its link is busy with other partitions, as after the loss of a disk. What the producers gave up
+         * would go to those, and it gains there without their help. */
+        bool is_crowded = lap->written > lap->copied + lap->copied / 2 ||
+                          (r->link && r->link->gained_ms > MAX(now_ms - SATURATION_MS, INT64_C(0)));
 
         /* The partition does not miss a new replica, which may be throttled. A slow follower would hold the
          * producers to its own pace, first here and then in the ISR. */
-        return !r->in_isr && !r->added && !is_slow && !gains_alone && !is_too_far;
+        return !r->in_isr && !r->added && !is_slow && !is_crowded && !gains_alone && !is_too_far;
 }
 
 void write_window_on_lap(struct write_window *w, const struct leader *l, int32_t follower_id,
@@ -128,7 +132,7 @@ void write_window_on_lap(struct write_window *w, const struct leader *l, int32_t
 
         /* Producers that are not held back already would only fill their buffers, and then time out. */
         if (lap->copied == 0 || !r || write_window_pressure(w, now_ms) == PRESSURE_NONE ||
-            rejoining(w, l, now_ms) || !deserves_way(l, r, lap, took_ms))
+            rejoining(w, l, now_ms) || !deserves_way(l, r, lap, now_ms))
                 return;
         w->rejoin.follower = follower_id;
         w->rejoin.until_ms = now_ms + 3 * took_ms + SILENCE_MS;
