@@ -8,10 +8,12 @@
 #include "base/clock.h"
 #include "mirror/mirror_internal.h"
 
-#define RETRY_MS 200
-#define POLL_MS  5000
-#define PURGE_MS 60000
-#define HOUR_MS  3600000
+#define RETRY_MS        200
+#define POLL_MS         5000
+#define PURGE_MS        60000
+#define HOUR_MS         3600000
+#define CHILDREN_PER_MS 4
+#define REST_MAX_MS     INT64_C(2000)
 
 static const struct {
         const char *path;
@@ -118,6 +120,11 @@ static void on_children(const struct zk_result *res, void *userdata)
         struct mirror_watch *w = userdata;
         struct mirror *m = w->mirror;
 
+        /* Each arming lists the whole folder. The controller announces topics, and notifications their
+         * settings, so only the backup of a change that bypasses both waits for this. */
+        if (res->r == 0 && watched[w - m->watches].scope == MIRROR_TOPICS)
+                w->rest_until_ms =
+                        clock_mono_ms() + MIN((int64_t)res->n_children / CHILDREN_PER_MS, REST_MAX_MS);
         if (res->r == -ENOENT && !m->is_stopped &&
             zk_exists(m->zk, m->loop, watched[w - m->watches].path, on_changed, on_absent, w) < 0)
                 disarm(w, RETRY_MS);
@@ -128,12 +135,17 @@ static void on_children(const struct zk_result *res, void *userdata)
 static int arm_watches(struct mirror *m)
 {
         int r = zk_is_connected(m->zk) ? 0 : -ENOTCONN;
+        const int64_t now_ms = clock_mono_ms();
 
         for (size_t i = 0; r == 0 && i < MIRROR_N_WATCHES; i++) {
                 struct mirror_watch *w = &m->watches[i];
 
                 if (w->is_armed)
                         continue;
+                if (now_ms < w->rest_until_ms) {
+                        disarm(w, w->rest_until_ms - now_ms);
+                        continue;
+                }
                 if (strcmp(watched[i].path, ZNODE_RECOVERY) == 0)
                         r = zk_exists(m->zk, m->loop, watched[i].path, on_changed, on_exists, w);
                 else

@@ -19,6 +19,7 @@ struct mirror {
         struct mirror_watch {
                 struct mirror *mirror;
                 bool is_armed;
+                int64_t rest_until_ms; /* it is not set again before this */
         } watches[MIRROR_N_WATCHES];
         struct mirror_feed {
                 struct feed_position position;

@@ -11,7 +11,8 @@ struct subscription {
         struct subscription_ops ops;
         struct map *topics;
         uint64_t defaults_version, brokers_version;
-        uint64_t generation; /* rises when the defaults change for topics */
+        uint64_t generation;                        /* rises when the defaults change for topics */
+        uint64_t scanned_clock, scanned_generation; /* of the mirror and of the above, at the last scan */
 };
 
 struct request {
@@ -133,17 +134,47 @@ static bool is_outdated(struct subscription *s, const struct topic *t)
         return version != t->version || s->generation != t->generation;
 }
 
+/* Appends the topics that may be outdated. Looking each one up would make a change cost as much as all. */
+static void find_candidates(struct subscription *s, struct buf *out)
+{
+        const struct mirror_core *c = mirror_lock(s->mirror);
+        int r = 0;
+
+        /* A deleted znode may have no node any more. */
+        if (s->generation != s->scanned_generation ||
+            mirror_core_has_lost(c, MIRROR_TOPICS, s->scanned_clock)) {
+                map_for_each (struct topic, t, s->topics)
+                        r = r ?: buf_append(out, t->name, strlen(t->name) + 1);
+        } else {
+                mirror_for_each (n, &c->settings->children)
+                        if (n->since > s->scanned_clock)
+                                r = r
+                                            ?: buf_append(out, mirror_node_name(n),
+                                                          strlen(mirror_node_name(n)) + 1);
+        }
+        s->scanned_clock = c->clock;
+        s->scanned_generation = s->generation;
+        mirror_unlock(s->mirror);
+        if (r < 0)
+                no_memory_exit("topic settings");
+}
+
 static void on_mirror_changed(void *userdata)
 {
         cleanup_with(settings_view_done) struct settings_view defaults = {0};
+        cleanup_with(buf_donep) struct buf names = {0};
         struct subscription *s = userdata;
         struct request *q = request_new(s, map_count(s->topics), NULL, NULL);
         uint64_t brokers_version = mirror_version(s->mirror, MIRROR_BROKERS);
 
         take_view(s, NULL, &defaults);
-        map_for_each (struct topic, t, s->topics)
-                if (!t->awaited && is_outdated(s, t) && !deliver(s, t))
+        find_candidates(s, &names);
+        for (size_t at = 0; at < names.len; at += strlen((char *)names.data + at) + 1) {
+                struct topic *t = map_get_str(s->topics, (char *)names.data + at);
+
+                if (t && !t->awaited && is_outdated(s, t) && !deliver(s, t))
                         request_add(q, t);
+        }
         fetch_or_finish(q);
         if (brokers_version != s->brokers_version && s->ops.on_broker_named)
                 s->ops.on_broker_named(s->ops.userdata);
