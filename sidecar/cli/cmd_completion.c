@@ -20,7 +20,7 @@ static bool takes_file(const struct cli_option *o)
 
 static void print_options(const struct cli_verb *v)
 {
-        printf("                options='");
+        printf("                flags='");
         for (size_t i = 0; i < v->n_options; i++)
                 if (v->options[i].help)
                         printf("--%s ", v->options[i].name);
@@ -58,20 +58,26 @@ static void print_verb(const struct cli_verb *v)
         printf("                ;;\n");
 }
 
+static void print_verb_names(void)
+{
+        for (size_t i = 0; i < cli_n_verbs; i++)
+                printf("%s ", cli_verbs[i]->name);
+        printf("--help --version");
+}
+
 static void print_bash(void)
 {
         printf("# bash completion for stepdown\n"
                "_stepdown()\n"
                "{\n"
                "        local cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]}\n"
-               "        local options='' files='' values='' actions=''\n"
+               "        local flags='' files='' values='' actions=''\n"
                "\n"
                "        COMPREPLY=()\n"
                "        if ((COMP_CWORD == 1)); then\n"
                "                mapfile -t COMPREPLY < <(compgen -W '");
-        for (size_t i = 0; i < cli_n_verbs; i++)
-                printf("%s ", cli_verbs[i]->name);
-        printf("--help --version' -- \"$cur\")\n"
+        print_verb_names();
+        printf("' -- \"$cur\")\n"
                "                return\n"
                "        fi\n"
                "        case ${COMP_WORDS[1]} in\n");
@@ -88,10 +94,44 @@ static void print_bash(void)
                "        elif ((COMP_CWORD == 2)) && [[ -n $actions && $cur != -* ]]; then\n"
                "                mapfile -t COMPREPLY < <(compgen -W \"$actions\" -- \"$cur\")\n"
                "        else\n"
-               "                mapfile -t COMPREPLY < <(compgen -W \"$options\" -- \"$cur\")\n"
+               "                mapfile -t COMPREPLY < <(compgen -W \"$flags\" -- \"$cur\")\n"
                "        fi\n"
                "}\n"
                "complete -o filenames -F _stepdown stepdown\n");
+}
+
+/* It works as a file `_stepdown` in $fpath, and when it is sourced after compinit. */
+static void print_zsh(void)
+{
+        printf("#compdef stepdown\n"
+               "_stepdown()\n"
+               "{\n"
+               "        local flags='' files='' values='' actions='' prev=${words[CURRENT-1]}\n"
+               "\n"
+               "        if ((CURRENT == 2)); then\n"
+               "                compadd -- ");
+        print_verb_names();
+        printf("\n"
+               "                return\n"
+               "        fi\n"
+               "        case ${words[2]} in\n");
+        for (size_t i = 0; i < cli_n_verbs; i++)
+                print_verb(cli_verbs[i]);
+        printf("        esac\n"
+               "        if [[ \"|$files|\" == *\"|$prev|\"* ]]; then\n"
+               "                _files\n"
+               "        elif [[ \"|$values|\" == *\"|$prev|\"* ]]; then\n"
+               "                return 1\n"
+               "        elif [[ ${words[CURRENT]} == -* ]]; then\n"
+               "                compadd -- ${=flags}\n"
+               "        elif ((CURRENT == 3)) && [[ -n $actions ]]; then\n"
+               "                compadd -- ${=actions}\n"
+               "        else\n"
+               "                _files\n"
+               "        fi\n"
+               "}\n"
+               "if [[ ${funcstack[1]} == _stepdown ]]; then _stepdown \"$@\"; else compdef _stepdown "
+               "stepdown; fi\n");
 }
 
 static int run(const struct cli_verb *self, int argc, char **argv)
@@ -100,19 +140,23 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 
         if (!cli_begin(self, argc, argv, NULL, &n, &r))
                 return r;
-        if (n != 1 || strcmp(argv[1], self->actions) != 0)
-                return cli_usage(self, "specify the shell: bash");
-        print_bash();
+        if (n == 1 && strcmp(argv[1], "bash") == 0)
+                print_bash();
+        else if (n == 1 && strcmp(argv[1], "zsh") == 0)
+                print_zsh();
+        else
+                return cli_usage(self, "specify the shell: bash or zsh");
         return CLI_OK;
 }
 
 const struct cli_verb cli_verb_completion = {
         .name = "completion",
-        .synopsis = "bash",
+        .synopsis = "bash|zsh",
         .summary = "print a shell completion script",
         .details = "To use it in the current shell: source <(stepdown completion bash)",
-        .examples = "stepdown completion bash >> ~/.bash_completion",
+        .examples = "stepdown completion bash >> ~/.bash_completion\n"
+                    "stepdown completion zsh > \"${fpath[1]}/_stepdown\"",
         .exits = exits,
         .run = run,
-        .actions = "bash",
+        .actions = "bash|zsh",
 };

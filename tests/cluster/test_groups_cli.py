@@ -35,12 +35,45 @@ class Groups(ClusterCase):
 
     def test_an_active_group_is_described_and_protected(self):
         _, member = self.group("active").join_alone("t")
-        self.assertIn({"group": "active", "type": "classic", "state": "Stable", "coordinator": 1},
+        self.assertIn({"group": "active", "type": "classic", "state": "Stable", "coordinator": 1, "lag": 6},
                       self.json("list")["groups"])
         self.assertEqual(self.json("describe", "--group", "active")["lag"], 6)
         self.assertRegex(self.text("describe", "active"), rf"(?m)^t +0 +4 +10 +6 +{member}$")
         for args in (["delete"], ["reset-offsets", "--all-topics", "--to-latest", "--execute"]):
             self.assertIn("stop its consumers", self.text(*args, "active", status=1))
+
+    def test_exported_offsets_are_restored_also_from_a_spreadsheet(self):
+        def restore(data, *flags, status=0):
+            (self.cluster.dir / "saved.csv").write_bytes(data.encode())
+            return self.text("reset-offsets", "saved", "--from-file", self.cluster.dir / "saved.csv", *flags, status=status)
+
+        def export():
+            return self.text("reset-offsets", "saved", "--topic", "t", "--export")
+
+        self.group("saved")
+        self.assertEqual(export(), "t,0,4\n")
+        for offset, data in enumerate(("t,0,{}", "\ufeffTopic;Partition;Offset\r\nt;0;{};\r\n;;;\r\n", 't\t0\t"{}"\r',
+                                       '"a,""b""",t,0,9\nsaved, t, 0, {0}\n\nsaved,t,0,{0}\n')):
+            restore(data.format(offset), "--execute")
+            self.assertEqual(export(), f"t,0,{offset}\n")
+        for data, status, words in (("t,0,1.2E+3", 64, "line 1: write"), ("t,1,0\r\nt,0,1,234", 64, "line 2: write"),
+                                    ("t,0,1\nt,0,2", 64, "two offsets"), ("other,t,0,1", 64, "no offset of group"),
+                                    ("offset,topic,partition\n1,t,0", 64, "line 1"), ("", 64, "no offset of group"),
+                                    ("t,0,1\nt,2,0", 1, "t-2 does not exist")):
+            self.assertIn(words, restore(data, "--execute", status=status))
+        self.assertEqual(restore("t,1,7\nt,0,8", "--export"), "t,0,8\nt,1,0\n")
+        self.assertEqual(export(), "t,0,3\n")
+
+    def test_topics_are_extended_and_listed_by_their_minimum(self):
+        def topics(*args):
+            return self.cluster.client("topics", *args, "--bootstrap", self.cluster.bootstrap)
+
+        topics("create", "strict", "--partitions", 2, "--config", "min.insync.replicas=2")
+        self.assertEqual(topics("alter", "strict", "--partitions", 3).returncode, 0)
+        self.assertIn("already has 3", topics("alter", "strict", "--partitions", 2).stderr)
+        self.assertIn("configs alter", topics("alter", "strict", "--config", "a=b").stderr)
+        c.wait_for("only that topic is below its minimum", lambda: [
+            line.split()[1] for line in topics("list", "--under-min-isr-partitions").stdout.splitlines()] == ["strict"] * 3)
 
     def test_a_reset_changes_nothing_without_execute(self):
         link = self.group("reset")

@@ -1,11 +1,12 @@
-/* Any bytes as a file that people give to `stepdown`: assignments, lists of topics, state-change logs.
- * Nothing is taken that a command could not use, and what is refused comes with a sentence. */
+/* Any bytes as a file that people give to `stepdown`: assignments, lists of topics, state-change logs,
+ * offsets. Nothing is taken that a command could not use, and what is refused comes with a sentence. */
 #include "fuzz.h"
 
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "cli/groups/offset_file_core.h"
 #include "cli/kafka/json_file.h"
 #include "cli/topics/state_log.h"
 #include "kit.h"
@@ -56,6 +57,16 @@ static void check_state_log(const char *path)
         FUZZ_CHECK(state_log_merge(paths, 2, &f, on_change, NULL, error) == 0);
 }
 
+static void check_offsets(const uint8_t *data, size_t size)
+{
+        cleanup_with(buf_donep) struct buf text = {0}, rows = {0};
+        struct reason why;
+
+        if (buf_append(&text, data, size) == 0 && buf_cstr(&text) &&
+            offset_file_parse((char *)text.data, size, "g", &rows, &why) == 0)
+                FUZZ_CHECK(rows.len > 0 && ((struct offset_row *)rows.data)->offset >= 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         char path[32];
@@ -65,6 +76,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check_partitions(path, false);
         check_topics(path);
         check_state_log(path);
+        check_offsets(data, size);
         (void)close(fd);
         return 0;
 }

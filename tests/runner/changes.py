@@ -125,7 +125,7 @@ COVERAGE = {
     "sidecar/cli/records/*": unit("fuzz/cli_records") + cluster("on_call") + jobs("kafka-all", "on_call"),
     "sidecar/cli/topics/* sidecar/cli/*/log_dirs* sidecar/cli/*/reassign_list* sidecar/cli/*/cmd_cluster.c":
         cluster("on_call"),
-    "sidecar/cli/groups/*": cluster("groups_cli"),
+    "sidecar/cli/groups/*": unit("fuzz/cli_file") + cluster("groups_cli"),
     "sidecar/cli/protect/exposure* broker/zk/zk_protect*": cluster("exposure"),
     "sidecar/cli/credentials/*": cluster("credentials"),
     "broker/transport/* broker/server/listening*": cluster("certificate_renewal"),

@@ -14,6 +14,13 @@
         "broker with --bootstrap-server, or start a local cluster with stepdown dev up"
 
 /* The rows for Apache Kafka of the struct admin_target at @offset. */
+#define CA_FILE_OPTION(offset)                                                                               \
+        {                                                                                                    \
+                "ca-file", CLI_STRING, (offset) + offsetof(struct admin_target, ca_file), "FILE",            \
+                        "PEM CA certificates for HTTPS listeners (default: $STEPDOWN_CA_FILE or the "        \
+                        "system's)",                                                                         \
+                        0, 0                                                                                 \
+        }
 #define KAFKA_TARGET_OPTIONS(offset)                                                                         \
         BOOTSTRAP_OPTIONS((offset) + offsetof(struct admin_target, bootstrap), false),                       \
                 COMMAND_CONFIG_OPTION((offset) + offsetof(struct admin_target, command_config))
@@ -44,13 +51,7 @@ struct admin_options {
                  "the sidecar's configuration (default " SIDECAR_CONFIG_DEFAULT ")",                         \
                  0,                                                                                          \
                  0},                                                                                         \
-                {"ca-file",                                                                                  \
-                 CLI_STRING,                                                                                 \
-                 offsetof(type, m.target.ca_file),                                                           \
-                 "FILE",                                                                                     \
-                 "PEM CA certificates for HTTPS listeners (default: $STEPDOWN_CA_FILE or the system's)",     \
-                 0,                                                                                          \
-                 0},                                                                                         \
+                CA_FILE_OPTION(offsetof(type, m.target)),                                                    \
                 {"timeout",                                                                                  \
                  CLI_DURATION_MS,                                                                            \
                  offsetof(type, m.timeout_ms),                                                               \

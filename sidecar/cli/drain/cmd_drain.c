@@ -70,6 +70,7 @@ static const struct cli_option options[] = {
         {"endpoints", CLI_STRING, AT(target.endpoints), "LIST",
          "admin listeners, http://host:port,… (default: $STEPDOWN_ENDPOINTS, then the configuration's)", 0,
          0},
+        CA_FILE_OPTION(AT(target)),
         KAFKA_TARGET_OPTIONS(AT(target)),
         {"before-stop", CLI_FLAG, AT(before_stop), NULL,
          "SIGTERM follows, so Apache Kafka needs only clearance (see stop.mode); implied under ExecStop=", 0,

@@ -5,6 +5,7 @@
 #include "cli/common/json_out.h"
 #include "cli/common/table.h"
 #include "cli/common/verbs.h"
+#include "cli/groups/group_lags.h"
 #include "cli/groups/group_reset.h"
 #include "cli/groups/group_view.h"
 #include "wire/delete_groups.h"
@@ -26,6 +27,7 @@ static const struct cli_option options[] = {
         {"all-topics", CLI_FLAG, AT(reset.all_topics), NULL, "reset every partition of the group", 0, 0},
         {"to-earliest", CLI_FLAG, AT(reset.to_earliest), NULL, "reset to the start of the log", 0, 0},
         {"to-latest", CLI_FLAG, AT(reset.to_latest), NULL, "reset to the end of the log", 0, 0},
+        {"to-current", CLI_FLAG, AT(reset.to_current), NULL, "keep the committed offsets", 0, 0},
         {"to-offset", CLI_STRING, AT(reset.to_offset), "N", "reset to this offset", 0, 0},
         {"shift-by", CLI_STRING, AT(reset.shift_by), "N", "move the offsets by N, which may be negative", 0,
          0},
@@ -33,6 +35,9 @@ static const struct cli_option options[] = {
          "reset to an ISO 8601 time (default zone: UTC)", 0, 0},
         {"by-duration", CLI_DURATION_MS, AT(reset.by_duration_ms), "TIME",
          "reset to this long ago, such as 30min", 0, 0},
+        {"from-file", CLI_STRING, AT(reset.from_file), "FILE", "reset to the offsets in this CSV file", 0, 0},
+        {"export", CLI_FLAG, AT(reset.export), NULL, "print the new offsets as CSV (default: --to-current)",
+         0, 0},
         {"execute", CLI_FLAG, AT(reset.execute), NULL, "apply the reset", 0, 0},
         {"dry-run", CLI_FLAG, AT(reset.dry_run), NULL, "only print the reset (the default)", 0, 0},
         CLUSTER_KAFKA_OPTIONS(struct options, where),
@@ -86,6 +91,26 @@ static int list_brokers(struct cluster *c, const struct metadata_response *m, st
         return r;
 }
 
+static int tabulate_groups(struct cluster *c, const struct metadata_response *m, struct listed *all, size_t n,
+                           json_t *table)
+{
+        struct group_lag *lags = arena_alloc(&c->arena, n, sizeof(*lags));
+        int r;
+
+        qsort(all, n, sizeof(*all), compare_listed);
+        for (size_t i = 0; lags && i < n; i++)
+                lags[i] = (struct group_lag){.group = all[i].group->group_id,
+                                             .coordinator = all[i].coordinator};
+        r = lags ? group_lags_find(c, m, lags, n) : -ENOMEM;
+        for (size_t i = 0; r == 0 && i < n; i++)
+                json_array_append_new(
+                        table, json_pack("{s:o, s:o, s:o, s:i, s:o}", "group", json_out_str(lags[i].group),
+                                         "type", json_out_str(all[i].group->group_type), "state",
+                                         json_out_str(all[i].group->group_state), "coordinator",
+                                         all[i].coordinator, "lag", offset_to_json(lags[i].lag)));
+        return r;
+}
+
 static int list(struct cluster *c)
 {
         int64_t deadline_ms = clock_mono_ms() + c->o->timeout_ms;
@@ -101,22 +126,14 @@ static int list(struct cluster *c)
                         return r;
                 r = list_brokers(c, m, &all);
         } while (r < 0 && r != -EPROTONOSUPPORT && group_may_retry(deadline_ms));
+        if (r == 0 && all.len > 0)
+                r = tabulate_groups(c, m, (struct listed *)all.data, all.len / sizeof(struct listed), table);
         if (r < 0)
                 return r;
-        if (all.len > 0)
-                qsort(all.data, all.len / sizeof(struct listed), sizeof(struct listed), compare_listed);
-        for (size_t i = 0; i < all.len / sizeof(struct listed); i++) {
-                const struct listed *l = (struct listed *)all.data + i;
-
-                json_array_append_new(
-                        table, json_pack("{s:o, s:o, s:o, s:i}", "group", json_out_str(l->group->group_id),
-                                         "type", json_out_str(l->group->group_type), "state",
-                                         json_out_str(l->group->group_state), "coordinator", l->coordinator));
-        }
         if (c->o->json)
                 json_out_print(json_pack("{s:O}", "groups", table));
         else
-                TABLE_PRINT(table, "group", "type", "state", "coordinator");
+                TABLE_PRINT(table, "group", "type", "state", "coordinator", "lag");
         return 0;
 }
 
@@ -129,9 +146,7 @@ static int64_t tabulate_lag(const struct group_view *v, const struct offset_look
 
         for (size_t i = 0; i < group_view_size(v); i++) {
                 int64_t committed = rows[i].committed.offset;
-                int64_t lag = committed < 0 || ends[i].offset < 0
-                                      ? OFFSET_UNKNOWN
-                                      : MAX(ends[i].offset - committed, INT64_C(0));
+                int64_t lag = lag_between(committed, ends[i].offset);
 
                 complete &= ends[i].offset >= 0;
                 if (lag >= 0)
@@ -207,6 +222,8 @@ static const char *check_usage(const char *action, const struct options *o, int 
                 return "specify list, describe, reset-offsets or delete";
         if (n_groups != !lists)
                 return lists ? "list takes no group" : "specify one group";
+        if (o->reset.export && o->where.json)
+                return "specify either --export or --json";
         if (resets)
                 return reset_parse(&o->reset, ret);
         return reset_options_given(&o->reset)
@@ -218,7 +235,8 @@ static int run(const struct cli_verb *verb, int argc, char **argv)
 {
         struct options o = {.where = CLUSTER_DEFAULTS, .reset.by_duration_ms = -1};
         cleanup_with(cluster_closep) struct cluster c = {0};
-        struct reset_target target = {0};
+        cleanup_with(reset_target_done) struct reset_target target = {0};
+        struct reason why;
         const char *wrong, *group;
         int n_args, r;
 
@@ -227,10 +245,12 @@ static int run(const struct cli_verb *verb, int argc, char **argv)
         wrong = check_usage(n_args > 0 ? argv[1] : "", &o, n_args - 1 + !!o.group, &target);
         if (wrong)
                 return cli_usage(verb, "%s", wrong);
+        group = n_args > 1 ? argv[2] : o.group;
+        if (reset_read_file(&o.reset, group, &target, &why) < 0)
+                return cli_fail(CLI_USAGE, verb->name, "%s: %s", o.reset.from_file, why.text);
         r = cluster_open(&c, verb->name, &o.where);
         if (r != CLI_OK)
                 return r;
-        group = n_args > 1 ? argv[2] : o.group;
         if (!group)
                 r = list(&c);
         else if (strcmp(argv[1], "describe") == 0)
@@ -249,7 +269,9 @@ const struct cli_verb cli_verb_groups = {
         .details = "reset-offsets is a dry run without --execute. Resetting and deleting need a group "
                    "without members.",
         .examples = "stepdown groups describe billing\n"
-                    "stepdown groups reset-offsets billing --topic orders --to-earliest --execute",
+                    "stepdown groups reset-offsets billing --topic orders --to-earliest --execute\n"
+                    "stepdown groups reset-offsets billing --all-topics --export >billing.csv\n"
+                    "stepdown groups reset-offsets billing --from-file billing.csv --execute",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = cli_common_exits,

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "base/clock.h"
+#include "base/fs.h"
 #include "base/parse.h"
 #include "cli/common/json_out.h"
 #include "cli/common/table.h"
@@ -12,15 +13,18 @@
 #include "wire/error.h"
 #include "wire/offset_commit.h"
 
+#define FILE_MAX_BYTES ((size_t)64 << 20)
+
 static int count_targets(const struct reset_options *o)
 {
         return o->to_earliest + o->to_latest + !!o->to_offset + !!o->shift_by + !!o->to_datetime +
-               (o->by_duration_ms >= 0);
+               (o->by_duration_ms >= 0) + o->to_current + !!o->from_file;
 }
 
 bool reset_options_given(const struct reset_options *o)
 {
-        return count_targets(o) > 0 || o->topics.n > 0 || o->all_topics || o->execute || o->dry_run;
+        return count_targets(o) > 0 || o->topics.n > 0 || o->all_topics || o->execute || o->dry_run ||
+               o->export;
 }
 
 /* Milliseconds since 1970, or a negative number. */
@@ -49,26 +53,51 @@ const char *reset_parse(const struct reset_options *o, struct reset_target *ret)
 {
         const char *number = o->to_offset ? o->to_offset : o->shift_by;
 
-        if (count_targets(o) != 1)
-                return "specify one of --to-earliest, --to-latest, --to-offset, --shift-by, --to-datetime "
-                       "and --by-duration";
-        if (o->all_topics == (o->topics.n > 0))
-                return "specify either --topic or --all-topics";
+        if (count_targets(o) != 1 && !(o->export && count_targets(o) == 0))
+                return "specify one of --to-earliest, --to-latest, --to-current, --to-offset, --shift-by, "
+                       "--to-datetime, "
+                       "--by-duration and --from-file";
+        if (o->from_file ? o->topics.n > 0 : o->all_topics == (o->topics.n > 0))
+                return o->from_file ? "--from-file names the partitions, so remove --topic"
+                                    : "specify either --topic or --all-topics";
         if (o->execute && o->dry_run)
                 return "specify either --execute or --dry-run";
-        *ret = (struct reset_target){o->shift_by ? RESET_SHIFT : RESET_TO_OFFSET,
-                                     o->to_latest ? INT64_MAX : 0};
+        *ret = (struct reset_target){.kind = o->shift_by ? RESET_SHIFT : RESET_TO_OFFSET,
+                                     .value = o->to_latest ? INT64_MAX : 0};
+        if (o->to_current || count_targets(o) == 0)
+                ret->kind = RESET_TO_CURRENT;
         if (number &&
             parse_int64(number + (*number == '+'), o->to_offset ? 0 : INT64_MIN, INT64_MAX, &ret->value) < 0)
                 return o->shift_by ? "--shift-by needs a whole number"
                                    : "--to-offset needs a non-negative number";
         if (o->by_duration_ms >= 0)
-                *ret = (struct reset_target){RESET_TO_TIME,
-                                             MAX(clock_real_ms() - o->by_duration_ms, INT64_C(0))};
+                *ret = (struct reset_target){.kind = RESET_TO_TIME,
+                                             .value = MAX(clock_real_ms() - o->by_duration_ms, INT64_C(0))};
         if (o->to_datetime)
-                *ret = (struct reset_target){RESET_TO_TIME, parse_datetime(o->to_datetime)};
+                *ret = (struct reset_target){.kind = RESET_TO_TIME, .value = parse_datetime(o->to_datetime)};
         return o->to_datetime && ret->value < 0 ? "--to-datetime needs a time such as 2030-01-31T14:00:00Z"
                                                 : NULL;
+}
+
+int reset_read_file(const struct reset_options *o, const char *group, struct reset_target *target,
+                    struct reason *why)
+{
+        int r;
+
+        if (!o->from_file)
+                return 0;
+        target->kind = RESET_TO_ROWS;
+        r = fs_read_file(o->from_file, FILE_MAX_BYTES, &target->text);
+        if (r < 0 || !buf_cstr(&target->text))
+                return reason_set(why, "%s",
+                                  r == -EFBIG ? "the limit is 64 MiB" : strerror(r < 0 ? -r : ENOMEM));
+        return offset_file_parse((char *)target->text.data, target->text.len, group, &target->rows, why);
+}
+
+void reset_target_done(struct reset_target *t)
+{
+        buf_done(&t->text);
+        buf_done(&t->rows);
 }
 
 static int select_partition(struct cluster *c, struct group_view *v, const struct metadata_response_topic *t,
@@ -103,10 +132,28 @@ static int select_topic(struct cluster *c, struct group_view *v, const char *arg
         return r;
 }
 
-static int select_rows(struct cluster *c, const char *group, const struct reset_options *o,
-                       struct group_view *v)
+static int select_file(struct cluster *c, struct group_view *v, const struct buf *file)
 {
-        int r = group_view_load(c, group, v);
+        const struct offset_row *rows = (const struct offset_row *)file->data;
+        struct metadata_response *m = NULL;
+        int r = file->len > 0 ? cluster_metadata(c, NULL, &m) : 0;
+
+        for (size_t i = 0; r == 0 && i < file->len / sizeof(*rows); i++) {
+                const struct metadata_response_topic *t = cluster_topic(m, rows[i].topic);
+
+                if (!t || !cluster_partition(t, rows[i].partition))
+                        return group_fail(
+                                c, "%s-%d does not exist, so remove it from the file; no offset was changed",
+                                rows[i].topic, rows[i].partition);
+                r = select_partition(c, v, t, rows[i].partition);
+        }
+        return r;
+}
+
+static int select_rows(struct cluster *c, const char *group, const struct reset_options *o,
+                       const struct reset_target *target, struct group_view *v)
+{
+        int r = group_view_load(c, group, v) ?: select_file(c, v, &target->rows);
         struct group_row *rows;
         size_t n = 0;
 
@@ -115,7 +162,9 @@ static int select_rows(struct cluster *c, const char *group, const struct reset_
         group_view_merge(v);
         rows = (struct group_row *)v->rows.data;
         for (size_t i = 0; i < group_view_size(v); i++)
-                if (rows[i].selected || o->all_topics)
+                /* Any offset in place of a missing one would override the consumer's auto.offset.reset. */
+                if ((rows[i].selected || (o->all_topics && !o->from_file)) &&
+                    (target->kind != RESET_TO_CURRENT || rows[i].committed.offset >= 0))
                         rows[n++] = rows[i];
         v->rows.len = n * sizeof(*rows);
         return r == 0 && n == 0
@@ -149,7 +198,16 @@ static int plan(struct cluster *c, const struct group_view *v, struct reset_targ
                                           now->topic.data, now->partition);
                 if (target.kind == RESET_SHIFT)
                         offset = now->offset + MIN(offset, INT64_MAX - now->offset);
-                ends[i].offset = MAX(starts[i].offset, MIN(offset, ends[i].offset));
+                if (target.kind == RESET_TO_ROWS) /* both are sorted alike */
+                        offset = ((const struct offset_row *)target.rows.data)[i].offset;
+                ends[i].offset = target.kind == RESET_TO_CURRENT
+                                         ? now->offset
+                                         : MAX(starts[i].offset, MIN(offset, ends[i].offset));
+                if (target.kind == RESET_TO_ROWS && ends[i].offset != offset)
+                        (void)cli_fail(
+                                0, c->verb,
+                                "warning: %s-%d has no offset %lld, so the nearest one takes its place",
+                                now->topic.data, now->partition, (long long)offset);
         }
         *ret = ends;
         return 0;
@@ -217,13 +275,16 @@ int reset_run(struct cluster *c, const char *group, const struct reset_options *
 {
         cleanup_with(group_view_done) struct group_view v = {0};
         struct offset_lookup *offsets = NULL;
-        int r = select_rows(c, group, o, &v);
+        int r = select_rows(c, group, o, &target, &v);
 
         if (r == 0)
                 r = plan(c, &v, target, &offsets);
         if (offsets && o->execute)
                 r = commit(c, group, offsets, group_view_size(&v));
-        if (offsets && r == 0)
+        for (size_t i = 0; offsets && r == 0 && o->export && i < group_view_size(&v); i++)
+                printf("%s,%d,%lld\n", offsets[i].topic.data, offsets[i].partition,
+                       (long long)offsets[i].offset);
+        if (offsets && r == 0 && !o->export)
                 print_plan(c, group, &v, offsets, o->execute);
         return r;
 }

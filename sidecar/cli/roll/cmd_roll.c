@@ -109,6 +109,7 @@ static const struct cli_option options[] = {
          "configuration file with the endpoints and token (default " SIDECAR_CONFIG_DEFAULT ")", 0, 0},
         {"endpoints", CLI_STRING, AT(target.endpoints), "URL,…",
          "admin listeners (default: $STEPDOWN_ENDPOINTS)", 0, 0},
+        CA_FILE_OPTION(AT(target)),
         KAFKA_TARGET_OPTIONS(AT(target)),
 };
 

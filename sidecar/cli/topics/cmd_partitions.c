@@ -13,6 +13,7 @@
 #include "cli/kafka/first_leaders.h"
 #include "cli/kafka/moving.h"
 #include "cli/kafka/placement.h"
+#include "cli/topics/partitions_add.h"
 #include "cli/topics/topic_change.h"
 #include "cli/topics/topic_report.h"
 #include "cli/common/verbs.h"
@@ -232,10 +233,9 @@ static int add(struct cluster *c, struct partitions_options *o)
         if (o->total)
                 o->add = o->total - topic->partitions.n;
         if (o->add <= 0) {
-                (void)snprintf(
-                        error, sizeof(error),
-                        "--total %d: the topic already has %d partitions, and partitions cannot be removed",
-                        o->total, topic->partitions.n);
+                (void)snprintf(error, sizeof(error),
+                               "the topic already has %d partitions, and partitions cannot be removed",
+                               topic->partitions.n);
                 return failed(o, KAFKA_INVALID_PARTITIONS, wire_str(error));
         }
         r = place(c, o, m, topic, &added, error);
@@ -252,10 +252,27 @@ static int add(struct cluster *c, struct partitions_options *o)
         return r < 0 ? cluster_fail(c, r) : succeeded(o, &added);
 }
 
+static int open_and_add(const char *verb, struct partitions_options *o)
+{
+        cleanup_with(cluster_closep) struct cluster c = {0};
+
+        /* A key's partition is its coordinator. With --zookeeper, no broker would reject this. */
+        if (internal_topic_find(wire_str(o->topic)) < N_INTERNAL_TOPICS)
+                return cli_fail(CLI_FAILED, verb,
+                                "cannot add partitions to %s: its coordinators would lose their state",
+                                o->topic);
+        return cluster_open(&c, verb, &o->where) ?: add(&c, o);
+}
+
+int partitions_extend(const char *verb, const struct cluster_options *where, const char *topic, int32_t total)
+{
+        return open_and_add(verb,
+                            &(struct partitions_options){.where = *where, .topic = topic, .total = total});
+}
+
 static int run(const struct cli_verb *self, int argc, char **argv)
 {
         struct partitions_options o = {.where = CLUSTER_DEFAULTS};
-        cleanup_with(cluster_closep) struct cluster c = {0};
         int n, r;
 
         if (!cli_begin(self, argc, argv, &o, &n, &r))
@@ -273,13 +290,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                         "the topic's data has no keys. ***\n");
                 return cli_usage(self, "add requires a topic and --partition or --total");
         }
-        /* A key's partition is its coordinator. With --zookeeper, no broker would reject this. */
-        if (internal_topic_find(wire_str(o.topic)) < N_INTERNAL_TOPICS)
-                return cli_fail(CLI_FAILED, self->name,
-                                "cannot add partitions to %s: its coordinators would lose their state",
-                                o.topic);
-        r = cluster_open(&c, self->name, &o.where);
-        return r != CLI_OK ? r : add(&c, &o);
+        return open_and_add(self->name, &o);
 }
 
 const struct cli_verb cli_verb_partitions = {

@@ -11,6 +11,7 @@
 #include "cli/kafka/first_leaders.h"
 #include "cli/kafka/placement.h"
 #include "cli/kafka/setting_list.h"
+#include "cli/topics/partitions_add.h"
 #include "cli/topics/topic_change.h"
 #include "cli/topics/topic_report.h"
 #include "cli/topics/topics_list.h"
@@ -26,7 +27,7 @@ struct topics_options {
         const char *topic, *assignment;
         struct cli_list config;
         int32_t partitions, replication_factor; /* 0: not given */
-        bool under_replicated, unavailable, if_not_exists, if_exists, force;
+        bool under_replicated, under_min_isr, unavailable, if_not_exists, if_exists, force;
 };
 
 #define AT(m) offsetof(struct topics_options, m)
@@ -36,11 +37,14 @@ static const struct cli_option options[] = {
          0},
         {"under-replicated-partitions", CLI_FLAG, AT(under_replicated), NULL,
          "list only partitions with fewer replicas in sync than their replication factor", 0, 0},
+        {"under-min-isr-partitions", CLI_FLAG, AT(under_min_isr), NULL,
+         "list only partitions with fewer replicas in sync than min.insync.replicas", 0, 0},
         {"unavailable-partitions", CLI_FLAG, AT(unavailable), NULL,
-         "list only partitions without a live leader; with the option above: those matching either", 0, 0},
+         "list only partitions without a live leader; with the options above: those matching any", 0, 0},
         {"partitions", CLI_INT32, AT(partitions), "N",
-         "create: number of partitions (default: the broker's num.partitions; with --zookeeper: 1)", 1,
-         1000000},
+         "create: number of partitions (default: the broker's num.partitions; with --zookeeper: 1); alter: "
+         "their number afterwards",
+         1, 1000000},
         {"partition", CLI_REJECTED, .arg = "--partitions"},
         {"replication-factor", CLI_INT32, AT(replication_factor), "N",
          "create: replication factor (default: the cluster's default.replication.factor)", 1, 32767},
@@ -366,11 +370,27 @@ static int list(struct cluster *c, const struct topics_options *o, bool heading)
 {
         const struct topics_list_options l = {.topic = o->topic,
                                               .under_replicated = o->under_replicated,
+                                              .under_min_isr = o->under_min_isr,
                                               .unavailable = o->unavailable,
                                               .heading = heading,
                                               .json = o->where.json};
 
         return topics_list(c, &l);
+}
+
+static int alter(const struct cli_verb *self, const struct topics_options *o)
+{
+        if (o->config.n > 0)
+                return cli_usage(self, "change a topic's settings with stepdown configs alter");
+        if (o->replication_factor)
+                return cli_usage(self, "change the replication factor with stepdown rebalance --topic");
+        if (o->assignment)
+                return cli_usage(self, "place new partitions with stepdown partitions add");
+        if (!o->topic || !o->partitions || o->under_replicated || o->under_min_isr || o->unavailable ||
+            o->if_exists || o->if_not_exists || o->force)
+                return cli_usage(self,
+                                 "alter takes a topic and --partitions, and no option of the other actions");
+        return partitions_extend(self->name, &o->where, o->topic, o->partitions);
 }
 
 static int act(const struct cli_verb *self, const char *action, struct topics_options *o)
@@ -381,7 +401,7 @@ static int act(const struct cli_verb *self, const char *action, struct topics_op
         int status;
 
         if (!lists && !creates && strcmp(action, "delete") != 0)
-                return cli_usage(self, "specify an action: list, describe, create or delete");
+                return cli_usage(self, "specify an action: list, describe, create, alter or delete");
         if (!lists && !o->topic)
                 return cli_usage(self, "%s requires a topic", action);
         if ((o->if_not_exists && !creates) || (o->if_exists && (lists || creates)))
@@ -390,7 +410,7 @@ static int act(const struct cli_verb *self, const char *action, struct topics_op
         /* Ignoring one would delete a whole topic where the user has named a part of it. */
         if (!lists && !creates &&
             (o->partitions || o->replication_factor || o->assignment || o->config.n > 0 ||
-             o->under_replicated || o->unavailable))
+             o->under_replicated || o->under_min_isr || o->unavailable))
                 return cli_usage(self,
                                  "delete removes the whole topic, and takes no option of create or list");
         if (o->force && (lists || creates))
@@ -417,13 +437,16 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 return r;
         if (n > 1)
                 return cli_usage(self, "too many arguments");
-        return act(self, n > 0 ? argv[1] : "", &o);
+        if (o.under_min_isr && o.where.zookeeper)
+                return cli_usage(self,
+                                 "only the brokers know min.insync.replicas, so use --bootstrap-server");
+        return n > 0 && strcmp(argv[1], "alter") == 0 ? alter(self, &o) : act(self, n > 0 ? argv[1] : "", &o);
 }
 
 const struct cli_verb cli_verb_topics = {
         .name = "topics",
-        .synopsis = "list|describe|create|delete [TOPIC] [OPTIONS]",
-        .summary = "list, describe, create and delete topics",
+        .synopsis = "list|describe|create|alter|delete [TOPIC] [OPTIONS]",
+        .summary = "list, describe, create, extend and delete topics",
         .details =
                 "list prints one line per partition: topic, partition, leader, replicas, in-sync replicas.\n"
                 "describe adds the start offset, the end offset and the size of the leader's log.",
@@ -433,5 +456,5 @@ const struct cli_verb cli_verb_topics = {
         .n_options = ARRAY_SIZE(options),
         .exits = topic_report_exits,
         .run = run,
-        .actions = "list|describe|create|delete",
+        .actions = "list|describe|create|alter|delete",
 };

@@ -3,9 +3,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/properties.h"
 #include "base/replica_assignment.h"
 #include "cli/common/json_out.h"
 #include "cli/common/table.h"
+#include "cli/kafka/config_change.h"
 #include "cli/kafka/moving.h"
 #include "cli/topics/topic_extents.h"
 #include "wire/error.h"
@@ -18,6 +20,7 @@ struct listing {
         const struct topic_extents *extents;
         struct reassign_moving *moving;
         size_t n_moving;
+        int64_t *min_isrs; /* of each topic in `m`, with under_min_isr */
 };
 
 /* The replicas without those that a reassignment is adding. */
@@ -55,6 +58,35 @@ static void ask_moving(struct cluster *c, struct listing *l)
         c->kafka.timeout_ms = timeout_ms;
 }
 
+/* An empty list must mean that all is well, so a minimum that cannot be read is an error. */
+static int ask_min_isrs(struct cluster *c, struct listing *l)
+{
+        const size_t n = (size_t)l->m->topics.n;
+        const char **names = arena_alloc(&c->arena, n + 1, sizeof(*names));
+        struct wire_str *values = arena_alloc(&c->arena, n + 1, sizeof(*values));
+        int r;
+
+        l->min_isrs = arena_alloc(&c->arena, n + 1, sizeof(*l->min_isrs));
+        if (!names || !values || !l->min_isrs)
+                return -ENOMEM;
+        for (size_t i = 0; i < n; i++)
+                names[i] = l->m->topics.items[i].name.data;
+        r = config_topics_get(c, names, n, "min.insync.replicas", values);
+        for (size_t i = 0; r == 0 && i < n; i++) {
+                char text[24];
+
+                (void)snprintf(text, sizeof(text), "%.*s", (int)MAX(values[i].len, 0), values[i].data ?: "");
+                if (properties_int64(text, 1, INT32_MAX, &l->min_isrs[i]) < 0) {
+                        (void)snprintf(
+                                c->error, sizeof(c->error),
+                                "cannot read min.insync.replicas of topic %s, which needs DescribeConfigs",
+                                names[i]);
+                        r = -EPERM;
+                }
+        }
+        return r;
+}
+
 static bool is_wanted(const struct listing *l, const struct metadata_response_topic *t,
                       const struct metadata_response_partition *p)
 {
@@ -62,9 +94,10 @@ static bool is_wanted(const struct listing *l, const struct metadata_response_to
         bool under = p->isr_nodes.n < factor_of(l, t, p);
         bool unavailable = p->leader_id < 0 || !cluster_is_live(l->m, p->leader_id);
 
-        if (!o->under_replicated && !o->unavailable)
+        if (!o->under_replicated && !o->under_min_isr && !o->unavailable)
                 return true;
-        return (o->under_replicated && under) || (o->unavailable && unavailable);
+        return (o->under_replicated && under) || (o->unavailable && unavailable) ||
+               (o->under_min_isr && (unavailable || p->isr_nodes.n < l->min_isrs[t - l->m->topics.items]));
 }
 
 static void print_ids(const char *label, const int32_t *ids, int32_t n)
@@ -191,9 +224,11 @@ int topics_list(struct cluster *c, const struct topics_list_options *o)
         if (o->topic && !cluster_topic(m, o->topic))
                 return cli_fail(CLI_FAILED, "topics", "topic %s doesn't exist!", o->topic);
         r = o->heading && !c->zk ? topic_extents_ask(c, m, &extents) : 0;
+        l.m = m;
+        if (r == 0 && o->under_min_isr)
+                r = ask_min_isrs(c, &l);
         if (r < 0)
                 return cluster_fail(c, r);
-        l.m = m;
         if (o->under_replicated || (o->heading && !o->json))
                 ask_moving(c, &l);
         if (o->json)

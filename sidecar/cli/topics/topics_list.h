@@ -5,7 +5,7 @@
 
 struct topics_list_options {
         const char *topic; /* NULL: all */
-        bool under_replicated, unavailable, heading, json;
+        bool under_replicated, under_min_isr, unavailable, heading, json;
 };
 
 /* Returns an exit status. */

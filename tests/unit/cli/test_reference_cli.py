@@ -155,7 +155,7 @@ class Reference(ToolCase):
     def test_completion_knows_actions_files_and_values(self):
         path = self.file("completion.bash", self.run_tool("completion", "bash").out)
         for words, expected in ((("stepdown", "re"), {"reassign", "rebalance", "recover-metadata", "restart"}),
-                                (("stepdown", "topics", ""), {"list", "describe", "create", "delete"}),
+                                (("stepdown", "topics", ""), {"list", "describe", "create", "alter", "delete"}),
                                 (("stepdown", "shutdown-broker", "--num"), {"--num-retries"}),
                                 (("stepdown", "topics", "list", "--topic", ""), set()),
                                 (("stepdown", "reassign", "--manual-assignment-json-file", str(path)[:-4]),
@@ -166,6 +166,17 @@ class Reference(ToolCase):
                 out = subprocess.run(["bash", "-c", line], capture_output=True, text=True, check=True, timeout=20)
                 self.assertEqual({w.strip() for w in out.stdout.splitlines() if w.strip()}, expected)
         self.expect(self.run_tool("completion", "fish"), USAGE, "", ["specify the shell: bash"])
+
+    def test_zsh_completes_when_the_tab_key_is_pressed(self):
+        path = self.file("_stepdown", self.run_tool("completion", "zsh").out)
+        for load in (f"fpath=({path.parent} $fpath); compinit -uD", f"compinit -uD; source {path}"):
+            typed = f"""autoload compinit; {load}; stepdown() {{ print "got $*" }}
+stepdown topi\talt\t--under-m\t--command-config {path.parent}/_step\t
+exit
+"""
+            out = subprocess.run(["zsh", "-fc", 'zmodload zsh/zpty; zpty z zsh -f; zpty -r z x "*[#%] *"; '
+                                  'zpty -wn z $1; zpty -r z', "-", typed], capture_output=True, text=True, timeout=60)
+            self.assertIn(f"got topics alter --under-min-isr-partitions --command-config {path}", out.stdout)
 
     def test_json_is_one_document_though_the_command_line_is_wrong(self):
         def check(verb, _, options):

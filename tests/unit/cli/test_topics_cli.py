@@ -231,7 +231,7 @@ class Topics(ClusterCase):
         self.assertEqual(self.zk.client.children(root + "/config/topics"), [])
 
     def test_usage(self):
-        for args, sentence in (((), "specify an action: list, describe, create or delete"), (("create",), "create requires a topic"),
+        for args, sentence in (((), "specify an action: list, describe, create, alter or delete"), (("create",), "create requires a topic"),
                                (("list", "a", "b"), "too many arguments"),
                                (("create", "--topic", "t", "--partition", "4"), "no option --partition here; use --partitions"),
                                (("create", "--topic", "t", "--replica=2"), "no option --replica here; use --replication-factor"),
