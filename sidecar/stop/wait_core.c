@@ -158,9 +158,21 @@ void wait_update(struct stop_machine *d, int64_t now_ms)
         d->is_disowned = d->failures > 0 && (d->is_disowned || d->why == DRAIN_WHY_DISAGREE);
 }
 
+/* A stop that was forced before it began has the same last try as one that is forced while it waits. */
+static bool is_last_try(const struct stop_machine *d)
+{
+        bool has_only_failed = d->contact_ms == d->started_ms && (d->failures > 0 || d->zookeeper_down);
+
+        return has_only_failed && stop_is_local(&d->request) && d->request.terms.force == FORCE_BY_OPERATOR;
+}
+
 int64_t wait_contact_limit_ms(const struct stop_machine *d)
 {
-        return waits_unchecked(d) ? DRAIN_NEVER : d->contact_ms + d->params.budgets.no_controller_ms;
+        int64_t budget_ms = d->params.budgets.no_controller_ms;
+
+        if (waits_unchecked(d))
+                return DRAIN_NEVER;
+        return d->contact_ms + (is_last_try(d) ? MIN(budget_ms, d->params.undo_ms) : budget_ms);
 }
 
 bool wait_takes_exit(struct stop_machine *d, int64_t now_ms)

@@ -57,14 +57,17 @@ static struct stop_request request_for(struct kind kind)
         return stop_plan(kind.caller, &(struct stop_options){0}, &settings.limits);
 }
 
-static void begin(struct kind kind)
+static void begin_with(struct stop_request r)
 {
-        const struct stop_request r = request_for(kind);
-
         broker = (struct node_probe){0};
         init(&f, &standard, 1);
         drain_prepare(&f.d, &settings, &r, 0);
         feed_type(&f, DRAIN_EV_START);
+}
+
+static void begin(struct kind kind)
+{
+        begin_with(request_for(kind));
 }
 
 /* Returns whether the drain is still active after the controller has given @response for @duration_ms. */
@@ -267,6 +270,31 @@ static void force_soon_ends_a_wait_for_a_controller_that_has_just_begun(void **s
         assert_false(lasts(no_controller, standard.undo_ms + 1));
 }
 
+static void a_stop_that_begins_forced_does_not_wait_for_a_missing_controller(void **state)
+{
+        struct drain_event no_zookeeper = needed;
+        struct stop_request r = request_for(blocking);
+
+        (void)state;
+        no_zookeeper.reply.zookeeper_down = true;
+        r.terms.force = FORCE_BY_OPERATOR;
+        begin_with(r);
+        assert_false(lasts(no_controller, standard.undo_ms + 1));
+        begin_with(r);
+        assert_false(lasts(no_zookeeper, standard.undo_ms + 1));
+}
+
+static void a_forced_stop_that_has_reached_a_controller_outlasts_its_failover(void **state)
+{
+        struct stop_request r = request_for(blocking);
+
+        (void)state;
+        r.terms.force = FORCE_BY_OPERATOR;
+        begin_with(r);
+        assert_true(lasts(held, 2000));
+        assert_true(lasts(no_controller, 2 * standard.undo_ms));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -283,6 +311,8 @@ int main(void)
                 cmocka_unit_test(every_request_means_the_same_after_its_released_form),
                 cmocka_unit_test(an_undo_during_a_withdrawal_reports_its_own_result),
                 cmocka_unit_test(force_soon_ends_a_wait_for_a_controller_that_has_just_begun),
+                cmocka_unit_test(a_stop_that_begins_forced_does_not_wait_for_a_missing_controller),
+                cmocka_unit_test(a_forced_stop_that_has_reached_a_controller_outlasts_its_failover),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
