@@ -381,9 +381,12 @@ static void add_way_out(struct line *l, const struct stop_status *s)
 
 static void add_outlook(struct line *l, const struct stop_status *s)
 {
-        const struct queue_report report = forecast_temper_queue(&s->forecast, s->queue);
+        struct queue_report report = forecast_temper_queue(&s->forecast, s->queue);
         char queue[FORECAST_TEXT_SIZE];
 
+        /* The forecast says so too, but a wait has none at its start or far back in the queue. */
+        if (s->slot.held && strcmp(s->slot.state, "down") == 0)
+                report.wait_ms = report.total_ms = QUEUE_UNKNOWN;
         forecast_queue_text(&report, queue);
         if (queue[0] && drain_phase_is_waiting(s->state))
                 add(l, "; %s", queue);

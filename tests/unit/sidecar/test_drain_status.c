@@ -163,6 +163,20 @@ static void the_line_says_how_many_remain_how_fast_until_when_and_what_holds_it_
         assert_string_equal(line, "Draining: 1 leader partition remains");
 }
 
+static void no_turn_is_promised_behind_a_holder_that_is_down(void **state)
+{
+        const struct stop_status s = {
+                .state = DRAIN_WAITING,
+                .slot = {.held = true, .broker = 3, .state = "down"},
+                .queue = {.position = 1, .length = 1, .wait_ms = 4000, .total_ms = 9000}};
+        char line[512];
+
+        (void)state;
+        drain_status_line(&s, line, sizeof(line));
+        assert_non_null(strstr(line, "position 1 of 1 in the queue"));
+        assert_null(strstr(line, "until its turn"));
+}
+
 static void a_measured_catch_up_replaces_the_forecast_of_the_queue(void **state)
 {
         struct stop_status s = {.state = DRAIN_WAITING,
@@ -308,6 +322,7 @@ int main(void)
                 cmocka_unit_test(forced_moves_are_recorded_and_shown),
                 cmocka_unit_test(an_object_with_a_member_missing_is_refused),
                 cmocka_unit_test(the_line_says_how_many_remain_how_fast_until_when_and_what_holds_it_up),
+                cmocka_unit_test(no_turn_is_promised_behind_a_holder_that_is_down),
                 cmocka_unit_test(a_measured_catch_up_replaces_the_forecast_of_the_queue),
                 cmocka_unit_test(an_exit_is_named_only_once_its_evidence_has_lasted),
                 cmocka_unit_test(a_wait_without_details_names_its_cause),
