@@ -135,6 +135,18 @@ class Restart(DrainCase):
         self.assertIn("single replica", self.assert_exits(self.begin(2), 80))
         self.assertNotEqual(self.cluster[2].pid(), before)
 
+    def test_ctrl_c_during_an_unprotected_stop_does_not_hide_it(self):
+        self.create("lone", [[2]], 1)
+        stops, resume = self.cluster[2].dir / "stops", self.cluster[2].dir / "resume"
+        self.addCleanup(resume.touch)
+        restart = self.begin(2, instead=f"touch {stops}; until [ -e {resume} ]; do sleep 0.1; done; "
+                                        f'{c.SUPPORT}/service --dir {self.cluster.dir} "$1" 2')
+        c.wait_for("the stop has begun", stops.exists)
+        restart.send_signal(signal.SIGINT)
+        self.assertTrue(any("interrupted" in line for line in restart.stdout))
+        resume.touch()
+        self.assertIn("the stop was unprotected", self.assert_exits(restart, 80))
+
 
 if __name__ == "__main__":
     unittest.main()
