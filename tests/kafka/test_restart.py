@@ -6,7 +6,7 @@ import subprocess
 
 import cluster as c
 from kafka_load import KafkaLoad
-from stock_kafka import SLOT_TOPIC, IsrWatch, StockKafkaCase, in_parallel, metadata
+from stock_kafka import SLOT_TOPIC, IsrWatch, StockKafkaCase, in_parallel, metadata, result_of
 
 
 class Restart(StockKafkaCase):
@@ -92,6 +92,30 @@ class Restart(StockKafkaCase):
         record = self.finish_restart(node, command, *before)
         self.assertEqual((record["verdict"], record["reason"]), ("cleared", "a test"))
         self.assertIn("forced: a test", command.communicate(timeout=300)[0])
+
+    def test_stepdown_restart_that_is_forced_without_a_quorum_sees_its_broker_return(self):
+        self.cluster.use_sidecars()
+        self.settle()
+        slot = c.wait_for("the slot's topic exists", lambda: metadata(self.cluster[1]).get((SLOT_TOPIC, 0)))
+        *others, node = (self.cluster[i] for i in slot["replicas"])  # the slot is unreadable without the others
+        node.restart_unit()  # its epoch is then above 0
+        self.settle()
+        self.succeed(others[0].stepdown("drain", "--wait", "--restart", "--before-stop"))
+        command = self.begin_restart(node)
+        self.assertTrue(any("Waiting" in line for line in command.stdout))
+        for other in others:
+            other.kill()
+        self.succeed(node.stepdown("drain", "--force", "--reason", "a test"))
+        c.wait_for("the unit is restarted", (node.dir / "signalled").exists)
+        record = result_of(node.begin_stop())
+        node.kill()  # Kafka's own shutdown would wait for the quorum
+        for n in self.cluster.brokers:
+            n.start_unit()
+        (node.dir / "started").touch()
+        output = command.communicate(timeout=120)[0]
+        self.assertEqual(command.returncode, 80, output)
+        self.assertNotEqual(record["epoch"], 0)
+        self.assertNotIn("no record", output)
 
     def test_stepdown_restart_that_fails_spares_an_operators_drain(self):
         self.cluster.use_sidecars()

@@ -102,6 +102,16 @@ static bool is_renewed(const struct roll_broker *b, bool by_us)
         return b->now.life != b->life;
 }
 
+/* Whether a broker whose command has succeeded runs a new process. */
+static bool has_returned(const struct roll *r, const struct roll_broker *b)
+{
+        assert(b->phase == ROLL_RETURNING);
+        /* No epoch will show a stop that went ahead without the drain slot. */
+        if (r->params.epoch_needs_slot && b->now.registered && !b->now.draining)
+                return true;
+        return is_renewed(b, true);
+}
+
 static void enter(struct roll_broker *b, enum roll_phase phase, int64_t now_ms)
 {
         b->phase = phase;
@@ -408,7 +418,7 @@ static bool displaced_is_settling(struct roll *r, struct roll_broker *b, bool in
 
 static void advance_returning(struct roll *r, struct roll_broker *b, int64_t now_ms)
 {
-        bool renewed = is_renewed(b, true);
+        bool renewed = has_returned(r, b);
         /* The roll never saw the old process. An ordinary turn shows whether the command replaces it. */
         bool may_have_survived = b->epoch == ROLL_UNKNOWN && !b->was_down && b->now.has_reregistered;
 
@@ -559,7 +569,7 @@ static void finish_ending(struct roll *r)
                 const struct roll_broker *b = &r->brokers[i];
 
                 if (b->job != ROLL_JOB_NONE ||
-                    (is_under_way(b) && !b->given_up && !(b->phase == ROLL_RETURNING && is_renewed(b, true))))
+                    (is_under_way(b) && !b->given_up && !(b->phase == ROLL_RETURNING && has_returned(r, b))))
                         return;
         }
         r->state = r->trouble == ROLL_INTERRUPTED ? ROLL_ABORTED : ROLL_STOPPED;

@@ -107,6 +107,8 @@ struct roll_params { /* durations in milliseconds */
         int64_t retry_ms;   /* between two tries of a command */
         int32_t max_attempts; /* of one command */
         int64_t probe_ms;     /* how long the probe may take to pass; 0: there is no probe */
+        /* The restart command is systemd's, and the epoch counts only the stops of the slot's holder. */
+        bool epoch_needs_slot;
 };
 
 struct roll_sight { /* one broker in one look */

@@ -560,6 +560,7 @@ static int begin(struct planning *p, struct roll_record *record)
 
         sort(p, ids);
         roll_fill_params(p->o, &params);
+        params.epoch_needs_slot = params.takes_turn && p->config->broker_kind == BROKER_KAFKA;
         r = uuid_random(&id);
         if (r == 0)
                 r = roll_begin(&record->roll, &params, ids, p->n, &p->look, clock_mono_ms());
@@ -582,6 +583,7 @@ int roll_plan(const struct roll_options *o, const struct sidecar_config *config,
         if (!p)
                 return refuse(CLI_FAILED, "out of memory");
         p->o = o;
+        p->config = config;
         p->record = record;
         r = o->statefulset && o->delete &&!o->dry_run && !o->brokers ? delete_broken_pods(o, record) : CLI_OK;
         if (r == CLI_OK)

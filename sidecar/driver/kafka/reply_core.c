@@ -49,9 +49,9 @@ static int64_t epoch_for(const struct step *s)
 {
         const struct stop_request *ask = s->request->ask;
 
-        return ask && !s->request->attempt.renew_only && ask->epoch >= 0
-                       ? ask->epoch
-                       : slot_node_of(s->slot, s->broker).epoch;
+        if (ask && !s->request->attempt.renew_only && ask->epoch >= 0)
+                return ask->epoch;
+        return step_knows_slot(s) ? slot_node_of(s->slot, s->broker).epoch : DRAIN_UNKNOWN;
 }
 
 static bool moves_leaders(const struct step *s)
