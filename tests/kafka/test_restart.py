@@ -117,6 +117,18 @@ class Restart(StockKafkaCase):
         self.assertNotEqual(record["epoch"], 0)
         self.assertNotIn("no record", output)
 
+    def test_the_slot_is_freed_after_a_restart_with_an_invalid_file(self):
+        self.cluster.use_sidecars()
+        self.settle()
+        node = self.cluster[1]
+        node.sidecar_config.write_text(node.sidecar_config.read_text() + "drain.dedline: 5min\n")
+        self.assertEqual(result_of(node.begin_stop())["verdict"], "cleared")
+        # The node keeps running, as if no sidecar had seen it down. Only this report can then free the slot.
+        self.succeed(node.stepdown("drain", "--record-exit"))
+        self.succeed(node.stepdown("drain", "--clear-stale"))
+        self.cluster.use_sidecars()
+        self.cluster.wait_idle()
+
     def test_stepdown_restart_that_fails_spares_an_operators_drain(self):
         self.cluster.use_sidecars()
         self.settle()

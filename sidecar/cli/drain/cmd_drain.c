@@ -447,14 +447,15 @@ static bool is_hook(const struct options *o)
 
 /* A hook that gave up for a typo or a missing token would let an unchecked stop through, so it continues with
  * what is valid. A running sidecar still has the last valid settings. The operator needs to see and to end
- * such a wait. */
+ * such a wait, and the report of the restart frees the drain slot that such a stop has taken. */
 static bool outlasts_bad_config(const struct options *o)
 {
-        bool precedes_stop = under_exec_stop() || o->record_exit || (is_hook(o) && o->wait && !o->restart);
+        bool precedes_stop = under_exec_stop() || (is_hook(o) && o->wait && !o->restart);
+        bool follows_stop = o->record_exit || (is_hook(o) && o->clear_stale);
 
         if (o->dry_run || o->target.endpoints || o->target.bootstrap)
                 return false;
-        return precedes_stop || o->force || o->status;
+        return precedes_stop || follows_stop || o->force || o->status;
 }
 
 static int open_target(const char *verb, const struct options *o, struct target *t)
