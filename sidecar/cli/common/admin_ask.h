@@ -13,7 +13,6 @@
         "; specify a broker's admin listener with --endpoints or $STEPDOWN_ENDPOINTS, or an Apache Kafka "   \
         "broker with --bootstrap-server, or start a local cluster with stepdown dev up"
 
-/* The rows for Apache Kafka of the struct admin_target at @offset. */
 #define CA_FILE_OPTION(offset)                                                                               \
         {                                                                                                    \
                 "ca-file", CLI_STRING, (offset) + offsetof(struct admin_target, ca_file), "FILE",            \
@@ -21,6 +20,7 @@
                         "system's)",                                                                         \
                         0, 0                                                                                 \
         }
+/* The rows for Apache Kafka of the struct admin_target at @offset. */
 #define KAFKA_TARGET_OPTIONS(offset)                                                                         \
         BOOTSTRAP_OPTIONS((offset) + offsetof(struct admin_target, bootstrap), false),                       \
                 COMMAND_CONFIG_OPTION((offset) + offsetof(struct admin_target, command_config))

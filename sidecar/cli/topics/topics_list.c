@@ -69,8 +69,13 @@ static int ask_min_isrs(struct cluster *c, struct listing *l)
         l->min_isrs = arena_alloc(&c->arena, n + 1, sizeof(*l->min_isrs));
         if (!names || !values || !l->min_isrs)
                 return -ENOMEM;
-        for (size_t i = 0; i < n; i++)
-                names[i] = l->m->topics.items[i].name.data;
+        for (size_t i = 0; i < n; i++) {
+                const struct wire_str name = l->m->topics.items[i].name;
+
+                names[i] = arena_strndup(&c->arena, name.data, (size_t)name.len);
+                if (!names[i])
+                        return -ENOMEM;
+        }
         r = config_topics_get(c, names, n, "min.insync.replicas", values);
         for (size_t i = 0; r == 0 && i < n; i++) {
                 char text[24];
