@@ -169,7 +169,7 @@ class Reference(ToolCase):
 
     def test_zsh_completes_when_the_tab_key_is_pressed(self):
         path = self.file("_stepdown", self.run_tool("completion", "zsh").out)
-        for load in (f"fpath=({path.parent} $fpath); compinit -uD", f"compinit -uD; source {path}"):
+        for load in (f"fpath=({path.parent} $fpath); compinit -u -D", f"compinit -u -D; source {path}"):
             typed = f"""autoload compinit; {load}; stepdown() {{ print "got $*" }}
 stepdown topi\talt\t--under-m\t--command-config {path.parent}/_step\t
 exit
