@@ -429,9 +429,11 @@ bool leader_is_outpaced(const struct leader *l, const struct leader_replica *r)
 /* Before the fetch is recorded. A new replica is left out, because its throttle decides its pace. */
 static void note_gain(const struct leader *l, const struct leader_replica *r, const struct leader_fetch *f)
 {
-        if (r->link && !r->in_isr && !r->added && f->pressure == PRESSURE_NONE && r->leo != LEO_UNKNOWN &&
-            f->offset < l->hw && f->offset - r->leo > 2 * (l->leo - r->last_fetch_leader_leo))
-                r->link->gained_ms = f->now_ms;
+        if (!r->link || r->added || r->leo == LEO_UNKNOWN || r->last_fetch_leader_leo == LEO_UNKNOWN ||
+            f->offset < r->leo)
+                return;
+        r->link->copied += f->offset - r->leo;
+        r->link->written += l->leo - r->last_fetch_leader_leo;
 }
 
 static void note_speed(const struct leader *l, struct leader_replica *r, const struct leader_fetch *f)

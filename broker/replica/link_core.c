@@ -65,6 +65,8 @@ static void end_period(struct link *k, struct link_limits limits, int64_t now_us
         slow_ms += slowness_of(atomic_exchange(&k->was_outpaced, false), busy_us, length_us) / 1000;
         k->slow_ms = MIN(MAX(slow_ms, INT64_C(0)), limits.lag_max_ms);
         k->is_condemned = slow_ms >= limits.lag_max_ms || (k->is_condemned && slow_ms > 0);
+        k->copied -= k->copied / 4;
+        k->written -= k->written / 4;
         k->period.began_us = now_us;
         k->period.busy_before_us += busy_us;
         k->period.previous_longest_us = k->period.longest_us;

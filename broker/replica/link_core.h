@@ -19,8 +19,11 @@ struct link {
         _Atomic int64_t fetched_ms;    /* any partition; a fetch session omits those that are idle */
         _Atomic int64_t round_trip_us; /* set by the caller; 0: unknown */
         _Atomic int64_t busy_us;       /* in all, with overlapping responses counted once */
-        _Atomic int64_t gained_ms;     /* set by a quiet partition whose backlog it is copying; 0: never */
         _Atomic bool was_outpaced;     /* set by the partitions, and cleared with each period */
+
+        /* Records that it has fetched, and that were appended meanwhile. The partitions add to them, and each
+         * period takes a quarter away. */
+        _Atomic int64_t copied, written;
 
         /* As of the last period. */
         _Atomic int64_t speed;   /* 0: it has not been sent any records yet */

@@ -444,21 +444,13 @@ static void only_a_follower_that_keeps_pace_slows_the_producers_down(void **stat
         expect_full_speed(LAG_MAX_MS + 5000, 10, 4 * LAG_MAX_MS); /* it is too far behind */
 }
 
-static void producers_make_no_way_while_the_follower_copies_a_quiet_partition(void **state)
+static void producers_make_no_way_while_the_follower_gains_on_other_partitions(void **state)
 {
         (void)state;
-        assert_int_equal(lead(2, 1000), 0);
-        now_ms += FETCH_MS;
-        fetch(2, l.leo);
-        fetch(3, 0);
-        fetch(3, 100);
-        assert_int_equal(links_get(&links, 3)->gained_ms, now_ms);
-        assert_true(run_saturated(10, 4500) >= 4500 / FETCH_MS * 10);
-
         assert_int_equal(lead(2, 200), 0);
-        links_get(&links, 3)->gained_ms = 1;
+        links_get(&links, 3)->copied = 10000; /* by another partition */
         assert_true(run_saturated(10, 4500) >= 4500 / FETCH_MS * 10);
-        (void)run_saturated(10, 20000);
+        (void)run_saturated(10, 60000);
         assert_true(leader_find_replica(&l, 3)->in_proposal);
 }
 
@@ -549,7 +541,7 @@ int main(void)
                 cmocka_unit_test(a_sole_follower_stays_whatever_other_partitions_have_found),
                 cmocka_unit_test(a_slow_follower_leaves_only_if_writes_queue),
                 cmocka_unit_test(a_follower_that_has_stopped_outpaces_no_other),
-                cmocka_unit_test(producers_make_no_way_while_the_follower_copies_a_quiet_partition),
+                cmocka_unit_test(producers_make_no_way_while_the_follower_gains_on_other_partitions),
                 cmocka_unit_test(producers_make_no_way_for_a_replica_that_is_being_added_or_was_just_slow),
                 cmocka_unit_test(a_follower_that_has_resumed_its_session_is_not_absent),
                 cmocka_unit_test(the_verdict_on_a_link_covers_a_partition_without_a_queue),
