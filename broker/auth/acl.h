@@ -63,7 +63,8 @@ struct acl_set { /* all zero: empty */
         size_t count, n_removed; /* ACLs */
 };
 
-const char *acl_problem(const struct acl *a); /* NULL if it can be stored */
+const char *acl_problem(const struct acl *a);       /* NULL if it can be stored */
+const char *acl_never_matches(const struct acl *a); /* the part of that which holds for Apache Kafka too */
 bool acl_filter_is_valid(const struct acl *filter);
 bool acl_matches(const struct acl *filter, const struct acl *a);
 

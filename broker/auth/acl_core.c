@@ -1,5 +1,6 @@
 #include "auth/acl.h"
 
+#include <ctype.h>
 #include <errno.h>
 
 #include "auth/acl_host.h"
@@ -57,6 +58,30 @@ bool acl_filter_is_valid(const struct acl *f)
                f->permission_type <= ACL_ALLOW;
 }
 
+static bool is_topic_pattern(const struct acl *a)
+{
+        const struct wire_str name = a->resource_name;
+
+        for (int32_t i = 0; i < name.len; i++)
+                if (!isalnum((unsigned char)name.data[i]) && !memchr("._-", name.data[i], 3))
+                        return a->resource_pattern_type == ACL_LITERAL && wire_str_equal(name, "*");
+        return true;
+}
+
+/* Such a Deny would look like a protection. */
+const char *acl_never_matches(const struct acl *a)
+{
+        const struct wire_str who = a->principal;
+
+        if (a->resource_type == ACL_TOPIC && !is_topic_pattern(a))
+                return "no topic can have that name; write one topic, a prefix without '*', or a literal '*' "
+                       "for all";
+        if (who.len > 5 && strncasecmp(who.data, "User:", 5) == 0 &&
+            (memcmp(who.data, "User:", 5) != 0 || who.data[5] == ' '))
+                return "write the principal as User:NAME, with a capital U and no space";
+        return acl_host_problem(a->host);
+}
+
 const char *acl_problem(const struct acl *a)
 {
         const char *problem;
@@ -75,7 +100,7 @@ const char *acl_problem(const struct acl *a)
                 return "ZooKeeper cannot store a resource name with a control or private-use character, or "
                        "one "
                        "beyond U+FFEF such as an emoji; use a prefixed ACL";
-        if ((problem = acl_host_problem(a->host)))
+        if ((problem = acl_never_matches(a)))
                 return problem;
         if (a->resource_type == ACL_CLUSTER && !wire_str_equal(a->resource_name, ACL_CLUSTER_NAME))
                 return "the cluster resource must be named " ACL_CLUSTER_NAME;

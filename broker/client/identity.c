@@ -33,11 +33,12 @@ int identity_new(const struct security_settings *s, struct identity **ret, struc
 struct identity *identity_unref(struct identity *id)
 {
         while (id && atomic_fetch_sub(&id->refs, 1) == 1) {
-                struct identity *origin = id->origin;
+                struct identity *origin = id->origin ?: id->lender; /* none has both */
 
-                if (id->sasl && !origin)
+                if (id->sasl && !id->origin)
                         id->sasl->free(id->sasl);
-                tls_context_free(id->tls);
+                if (!id->lender)
+                        tls_context_free(id->tls);
                 arena_done(&id->strings);
                 free(id);
                 id = origin;

@@ -18,6 +18,7 @@ struct identity {
         struct sasl_login *sasl; /* NULL without SASL */
         struct arena strings;    /* what `tls` and `sasl` borrow */
         struct identity *origin; /* if set, it owns `sasl` and the strings */
+        struct identity *lender; /* a reference; if set, it owns `tls` */
         /* If set, a login thread calls it first. It may block, and may install a newer identity. */
         void (*refresh)(void);
 

@@ -22,6 +22,10 @@ class Apply(ApplyCases, unittest.TestCase):
         login = self.cluster.properties(self.cluster.login(user, "SCRAM-SHA-512") | {"sasl.password": password})
         return self.cluster.client(*args, "--command-config", login)
 
+    def test_the_broker_rejects_an_acl_that_can_never_match_too(self):
+        result = self.admin("acls", "add", "--deny", "--principal", "User:a", "--operation", "Read", "--topic", "a,b")
+        self.assertEqual((result.returncode, "no topic can" in result.stderr), (1, True), result)
+
     def test_a_mistake_in_the_file_is_named(self):
         for text, words in (("topic: {a: {}}", "unknown key 'topic'"),
                             ("topics:\n  a:\n  a:\n", "line 3: this key is repeated"),
@@ -37,6 +41,10 @@ class Apply(ApplyCases, unittest.TestCase):
                             ("acls: [{principal: 'User:a', operations: Reed, topic: a}]", "unknown operation 'Reed'"),
                             ("acls: [{principal: 'User:a', operations: Read, topic: a, denny: true}]", "'denny'"),
                             ("acls: [{principal: 'User:a', operations: Read, topic: a, deny: }]", "give deny"),
+                            ("acls: [{principal: 'user:a', operations: Read, topic: a}]", "capital U"),
+                            ("acls: [{principal: 'User: a', operations: Read, topic: a}]", "no space"),
+                            ("acls: [{principal: 'User:a', operations: Read, topic: 'a*'}]", "no topic can"),
+                            ("acls: [{principal: 'User:a', operations: All, topic: '*', prefixed: true}]", "no topic"),
                             ("quotas: [{user: a, producer_byte_rate: 1MB}]", "without a unit"),
                             ("quotas: [{producer_byte_rate: 1}]", "a quota needs user")):
             result = self.apply(text)

@@ -44,8 +44,8 @@ class Groups(ClusterCase):
 
     def test_exported_offsets_are_restored_also_from_a_spreadsheet(self):
         def restore(data, *flags, status=0):
-            (self.cluster.dir / "saved.csv").write_bytes(data.encode())
-            return self.text("reset-offsets", "saved", "--from-file", self.cluster.dir / "saved.csv", *flags, status=status)
+            (path := self.cluster.dir / "saved.csv").write_bytes(data.encode())
+            return self.text("reset-offsets", "saved", "--from-file", path, *flags, status=status)
 
         def export():
             return self.text("reset-offsets", "saved", "--topic", "t", "--export")
@@ -72,8 +72,8 @@ class Groups(ClusterCase):
         self.assertEqual(topics("alter", "strict", "--partitions", 3).returncode, 0)
         self.assertIn("already has 3", topics("alter", "strict", "--partitions", 2).stderr)
         self.assertIn("configs alter", topics("alter", "strict", "--config", "a=b").stderr)
-        c.wait_for("only that topic is below its minimum", lambda: [
-            line.split()[1] for line in topics("list", "--under-min-isr-partitions").stdout.splitlines()] == ["strict"] * 3)
+        c.wait_for("only that topic is below its minimum", lambda: ["strict"] * 3 == [
+            line.split()[1] for line in topics("list", "--under-min-isr-partitions").stdout.splitlines()])
 
     def test_a_reset_changes_nothing_without_execute(self):
         link = self.group("reset")

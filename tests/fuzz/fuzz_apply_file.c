@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         if (yaml_to_json(data, len, true, &tree, &why) < 0 || wanted_read(tree, &arena, &w, &why) < 0)
                 return 0;
         for (int32_t i = 0; i < w.acls.n; i++)
-                FUZZ_CHECK(!acl_problem(&w.acls.items[i]));
+                FUZZ_CHECK(!acl_never_matches(&w.acls.items[i]));
         for (const struct wanted_topic *t = w.topics.items; t < w.topics.items + w.topics.n; t++)
                 for (const struct wanted_setting *s = t->settings; s < t->settings + t->n_settings; s++)
                         FUZZ_CHECK(wanted_is_same(s->value, s->value) &&

@@ -48,7 +48,8 @@ class SecuredCase(ReleaseCase):
         zookeeper = "--zookeeper stepdown-zookeeper-0.stepdown-zookeeper.streams.svc:2181"
         for command in (f"topics delete orders {zookeeper}", f"users list {zookeeper}",
                         f"users set x {zookeeper}/below-the-root"):
-            self.assertRegex(self.shell(f"echo x | stepdown {command}", check=False).stderr, "no permission|ACL denies")
+            result = self.shell(f"echo x | STEPDOWN_ZOOKEEPER_DIGEST_FILE= stepdown {command}", check=False)
+            self.assertRegex(result.stderr, "no permission|ACL denies")
         self.assertNotEqual(self.shell(f"""printf 'security.protocol=SSL\nssl.ca.location=credentials/cluster/ca.crt' >x
             stepdown consume orders --command-config x --bootstrap {self.client.bootstrap}""", False).returncode, 0)
 

@@ -65,6 +65,16 @@ class ApplyCases:
         self.assertEqual(self.changes("topics: {shop.orders: {}}\nacls: []\nusers:\n"), set())
         self.assertEqual(self.changes(second), set())
 
+    def test_an_earlier_password_is_found_although_only_one_mechanism_has_it(self):
+        text = json.dumps({"users": {f"user{i}": {"password-file": "new"} for i in range(20)}})
+        for name in ("new", "old"):
+            (self.cluster.dir / name).write_text(name)
+        self.changes(text.replace('"new"', '"old"'))
+        self.assertEqual(len(self.changes(text)), 20)
+        self.await_match(text)
+        self.admin("users", "set", "user3", "--mechanism", "SCRAM-SHA-256", "--password-file", self.cluster.dir / "old")
+        c.wait_for("it is found", lambda: self.changes(text, "--dry-run") == {("user3", "password", "(hidden)", "new")})
+
     def test_a_setting_that_deletes_records_needs_its_topic_named(self):
         kept = "topics: {kept: {configs: {retention.ms: -1, cleanup.policy: delete}}}"
         self.changes(kept)

@@ -5,6 +5,7 @@
 #include "cli/security/security_ask.h"
 #include "client/identity.h"
 #include "wire/alter_client_quotas.h"
+#include "wire/api_versions.h"
 #include "wire/describe_acls.h"
 #include "wire/describe_user_scram_credentials.h"
 
@@ -181,29 +182,52 @@ int changes_find_quotas(struct changes *all, const struct wanted *w)
 
 /* --- users --- */
 
+/* Logs in at @b with the TLS settings of @own. The login's thread may keep the identity for a moment. */
+static enum contact try_login(struct cluster *c, const struct metadata_response_broker *b,
+                              struct identity *own, const struct security_settings *login)
+{
+        cleanup_with(identity_unrefp) struct identity *as = calloc(1, sizeof(*as));
+        cleanup_with(kafka_admin_donep) struct kafka_admin k = {0};
+        const struct api_versions_request req = {0};
+        struct api_versions_response res;
+        struct kpool_call call = {.api = wire_api_find(KEY_API_VERSIONS),
+                                  .body = &req,
+                                  .response = &res,
+                                  .skips_negotiation = true,
+                                  .port = (uint16_t)b->port,
+                                  .host = arena_strndup(&c->arena, b->host.data, (size_t)b->host.len)};
+        struct reason why;
+
+        kafka_admin_init(&k, NULL, c->kafka.timeout_ms);
+        if (!as)
+                return CONTACT_UNKNOWN;
+        *as = (struct identity){
+                .refs = 1, .protocol = own->protocol, .tls = own->tls, .lender = identity_ref(own)};
+        if (!call.host || kafka_admin_open_pool(&k) < 0 || sasl_password_new(login, &as->sasl, &why) < 0)
+                return CONTACT_UNKNOWN;
+        kpool_set_identity(k.pool, as);
+        kpool_run(k.pool, &call, 1, k.timeout_ms, &k.arena);
+        return call.contact;
+}
+
 /* No request returns a password, so only a login can show that it is unchanged. SCRAM does not reveal it. */
-static bool can_log_in(struct cluster *c, const struct wanted_user *u, enum sasl_mechanism m)
+static bool has_password(struct cluster *c, const struct metadata_response_broker *b,
+                         const struct wanted_user *u)
 {
         cleanup_with(identity_unrefp) struct identity *own = identity_get();
-        cleanup_with(kafka_admin_donep) struct kafka_admin k = {0};
-        const struct security_settings login = {.mechanism = (char *)sasl_mechanism_names[m],
-                                                .username = (char *)u->name,
-                                                .password = (char *)u->password};
-        struct identity as = {.refs = 1};
-        struct metadata_response *res;
-        struct reason why;
-        bool is_accepted;
+        bool is_accepted = false;
 
-        kafka_admin_init(&k, c->kafka.bootstrap, c->kafka.timeout_ms);
-        if (!own || !own->sasl || kafka_admin_open_pool(&k) < 0 ||
-            sasl_password_new(&login, &as.sasl, &why) < 0)
-                return false;
-        as.protocol = own->protocol;
-        as.tls = own->tls;
-        kpool_set_identity(k.pool, &as);
-        is_accepted = kafka_admin_metadata(&k, "", &res) == 0;
-        kpool_set_identity(k.pool, NULL);
-        as.sasl->free(as.sasl);
+        for (enum sasl_mechanism m = SASL_SCRAM_SHA_256; own && own->sasl && m <= SASL_SCRAM_SHA_512; m++) {
+                const struct security_settings login = {.mechanism = (char *)sasl_mechanism_names[m],
+                                                        .username = (char *)u->name,
+                                                        .password = (char *)u->password};
+                const enum contact result = try_login(c, b, own, &login);
+
+                /* A listener may offer only one of the two. But an earlier password may be left in either. */
+                if (result != CONTACT_RESPONDS && result != CONTACT_RESET)
+                        return false;
+                is_accepted |= result == CONTACT_RESPONDS;
+        }
         return is_accepted;
 }
 
@@ -230,11 +254,21 @@ int changes_find_users(struct changes *all, const struct wanted *w)
         const struct describe_user_scram_credentials_request req = {{NULL, -1}};
         cleanup_with(map_freep) struct map *present = map_new();
         struct describe_user_scram_credentials_response res = {0};
-        int r = present ? 0 : -ENOMEM;
+        const struct metadata_response_broker *controller;
+        struct metadata_response *m;
+        int r;
 
-        if (r == 0 && w->users.n > 0)
-                r = security_ask(all->c, KEY_DESCRIBE_USER_SCRAM_CREDENTIALS, &req, &res)
-                            ?: security_check(all->c, res.error_code, res.error_message);
+        if (w->users.n == 0)
+                return 0;
+        r = present ? kafka_admin_metadata(&all->c->kafka, "", &m) : -ENOMEM;
+        if (r < 0)
+                return r;
+        controller = m->brokers.items;
+        for (int32_t i = 0; i < m->brokers.n; i++)
+                if (m->brokers.items[i].node_id == m->controller_id)
+                        controller = &m->brokers.items[i];
+        r = security_ask(all->c, KEY_DESCRIBE_USER_SCRAM_CREDENTIALS, &req, &res)
+                    ?: security_check(all->c, res.error_code, res.error_message);
         for (int32_t i = 0; r >= 0 && i < res.results.n; i++)
                 r = map_set(present, res.results.items[i].user.data, (size_t)res.results.items[i].user.len,
                             &res.results.items[i].credential_infos.n, NULL);
@@ -242,9 +276,7 @@ int changes_find_users(struct changes *all, const struct wanted *w)
                 const struct wanted_user *u = &w->users.items[i];
                 const int32_t *mechanisms = map_get(present, u->name, strlen(u->name));
 
-                /* A listener may offer only one of the two. */
-                if (!mechanisms || *mechanisms < 2 ||
-                    !(can_log_in(all->c, u, SASL_SCRAM_SHA_512) || can_log_in(all->c, u, SASL_SCRAM_SHA_256)))
+                if (!mechanisms || *mechanisms < 2 || !has_password(all->c, controller, u))
                         r = add_user(all, u, mechanisms);
         }
         return MIN(r, 0);

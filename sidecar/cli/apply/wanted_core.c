@@ -234,8 +234,8 @@ static int add_operations(struct reader *rd, struct acl a, const char *operation
                 if (a.operation <= ACL_ANY)
                         return reject(rd, "unknown operation '%.*s'; use " ACL_OPERATIONS_HELP,
                                       MIN(name.len, 100), name.data);
-                if (acl_problem(&a))
-                        return reject(rd, "%s", acl_problem(&a));
+                if (acl_never_matches(&a))
+                        return reject(rd, "%s", acl_never_matches(&a));
                 r = is_new(rd, wanted_acl_key(&a, &key), &key);
                 if (r < 0)
                         return r;
