@@ -1,6 +1,7 @@
 """stepdown groups and the lag metrics, against one broker."""
 
 import json
+import re
 import subprocess
 import unittest
 
@@ -72,8 +73,8 @@ class Groups(ClusterCase):
         self.assertEqual(topics("alter", "strict", "--partitions", 3).returncode, 0)
         self.assertIn("already has 3", topics("alter", "strict", "--partitions", 2).stderr)
         self.assertIn("configs alter", topics("alter", "strict", "--config", "a=b").stderr)
-        c.wait_for("only that topic is below its minimum", lambda: ["strict"] * 3 == [
-            line.split()[1] for line in topics("list", "--under-min-isr-partitions").stdout.splitlines()])
+        c.wait_for("only that topic is below its minimum", lambda: re.findall(
+            r"topic: (\S+)", topics("list", "--under-min-isr-partitions").stdout) == ["strict"] * 3)
 
     def test_a_reset_changes_nothing_without_execute(self):
         link = self.group("reset")

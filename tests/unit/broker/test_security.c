@@ -124,10 +124,15 @@ static void an_acl_that_cannot_match_or_be_stored_is_rejected(void **state)
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(hosts); i++)
                 assert_non_null(acl_problem(ENTRY("a", LITERAL, "User:x", hosts[i], READ, DENY)));
-        for (size_t i = 0; i < ARRAY_SIZE(names); i++)
-                assert_non_null(acl_problem(ENTRY(names[i], LITERAL, "User:x", "*", READ, DENY)));
-        assert_null(
-                acl_problem(ENTRY("gr\u00fcn\u00a0\u91ce\uF900\uFF21", LITERAL, "User:x", "*", READ, DENY)));
+        for (size_t i = 0; i <= ARRAY_SIZE(names); i++) {
+                const bool is_storable = i == ARRAY_SIZE(names);
+                struct acl a = *ENTRY(is_storable ? "gr\u00fcn\u00a0\u91ce\uF900\uFF21" : names[i], LITERAL,
+                                      "User:x", "*", READ, DENY);
+
+                assert_non_null(acl_never_matches(&a));
+                a.resource_type = ACL_GROUP;
+                assert_int_equal(!acl_problem(&a), is_storable);
+        }
 }
 
 static void properties_are_read_as_java_writes_them(void **state)
