@@ -63,7 +63,7 @@ static bool is_topic_pattern(const struct acl *a)
         const struct wire_str name = a->resource_name;
 
         for (int32_t i = 0; i < name.len; i++)
-                if (!isalnum((unsigned char)name.data[i]) && !memchr("._-", name.data[i], 3))
+                if (!isalnum((unsigned char)name.data[i]) && !(name.data[i] && strchr("._-", name.data[i])))
                         return a->resource_pattern_type == ACL_LITERAL && wire_str_equal(name, "*");
         return true;
 }
