@@ -1,5 +1,4 @@
 /* How the cluster's ACLs, quotas and users differ from the file. See changes.h. */
-#include "base/text.h"
 #include "cli/apply/changes.h"
 #include "cli/security/password.h"
 #include "cli/security/security_ask.h"
@@ -182,9 +181,14 @@ int changes_find_quotas(struct changes *all, const struct wanted *w)
 
 /* --- users --- */
 
+struct address {
+        char host[256];
+        uint16_t port;
+};
+
 /* Logs in at @b with the TLS settings of @own. The login's thread may keep the identity for a moment. */
-static enum contact try_login(struct cluster *c, const struct metadata_response_broker *b,
-                              struct identity *own, const struct security_settings *login)
+static enum contact try_login(struct cluster *c, const struct address *b, struct identity *own,
+                              const struct security_settings *login)
 {
         cleanup_with(identity_unrefp) struct identity *as = calloc(1, sizeof(*as));
         cleanup_with(kafka_admin_donep) struct kafka_admin k = {0};
@@ -194,8 +198,8 @@ static enum contact try_login(struct cluster *c, const struct metadata_response_
                                   .body = &req,
                                   .response = &res,
                                   .skips_negotiation = true,
-                                  .port = (uint16_t)b->port,
-                                  .host = arena_strndup(&c->arena, b->host.data, (size_t)b->host.len)};
+                                  .port = b->port,
+                                  .host = b->host};
         struct reason why;
 
         kafka_admin_init(&k, NULL, c->kafka.timeout_ms);
@@ -203,7 +207,7 @@ static enum contact try_login(struct cluster *c, const struct metadata_response_
                 return CONTACT_UNKNOWN;
         *as = (struct identity){
                 .refs = 1, .protocol = own->protocol, .tls = own->tls, .lender = identity_ref(own)};
-        if (!call.host || kafka_admin_open_pool(&k) < 0 || sasl_password_new(login, &as->sasl, &why) < 0)
+        if (kafka_admin_open_pool(&k) < 0 || sasl_password_new(login, &as->sasl, &why) < 0)
                 return CONTACT_UNKNOWN;
         kpool_set_identity(k.pool, as);
         kpool_run(k.pool, &call, 1, k.timeout_ms, &k.arena);
@@ -211,8 +215,7 @@ static enum contact try_login(struct cluster *c, const struct metadata_response_
 }
 
 /* No request returns a password, so only a login can show that it is unchanged. SCRAM does not reveal it. */
-static bool has_password(struct cluster *c, const struct metadata_response_broker *b,
-                         const struct wanted_user *u)
+static bool has_password(struct cluster *c, const struct address *b, const struct wanted_user *u)
 {
         cleanup_with(identity_unrefp) struct identity *own = identity_get();
         bool is_accepted = false;
@@ -254,21 +257,17 @@ int changes_find_users(struct changes *all, const struct wanted *w)
         const struct describe_user_scram_credentials_request req = {{NULL, -1}};
         cleanup_with(map_freep) struct map *present = map_new();
         struct describe_user_scram_credentials_response res = {0};
-        const struct metadata_response_broker *controller;
-        struct metadata_response *m;
+        struct address controller;
+        int32_t id;
         int r;
 
         if (w->users.n == 0)
                 return 0;
-        r = present ? kafka_admin_metadata(&all->c->kafka, "", &m) : -ENOMEM;
-        if (r < 0)
-                return r;
-        controller = m->brokers.items;
-        for (int32_t i = 0; i < m->brokers.n; i++)
-                if (m->brokers.items[i].node_id == m->controller_id)
-                        controller = &m->brokers.items[i];
+        if (!present)
+                return -ENOMEM;
         r = security_ask(all->c, KEY_DESCRIBE_USER_SCRAM_CREDENTIALS, &req, &res)
-                    ?: security_check(all->c, res.error_code, res.error_message);
+                    ?: security_check(all->c, res.error_code, res.error_message)
+ ?: kafka_admin_controller(&all->c->kafka, &id, controller.host, &controller.port);
         for (int32_t i = 0; r >= 0 && i < res.results.n; i++)
                 r = map_set(present, res.results.items[i].user.data, (size_t)res.results.items[i].user.len,
                             &res.results.items[i].credential_infos.n, NULL);
@@ -276,7 +275,7 @@ int changes_find_users(struct changes *all, const struct wanted *w)
                 const struct wanted_user *u = &w->users.items[i];
                 const int32_t *mechanisms = map_get(present, u->name, strlen(u->name));
 
-                if (!mechanisms || *mechanisms < 2 || !has_password(all->c, controller, u))
+                if (!mechanisms || *mechanisms < 2 || !has_password(all->c, &controller, u))
                         r = add_user(all, u, mechanisms);
         }
         return MIN(r, 0);

@@ -10,7 +10,7 @@
 #define COLUMNS_MAX 4
 
 struct fields {
-        char *items[COLUMNS_MAX + 1];
+        char *items[COLUMNS_MAX];
         int n; /* without empty ones at the end */
 };
 
