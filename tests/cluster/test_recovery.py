@@ -152,6 +152,39 @@ class CleanShutdown(RecoveryCase):
         self.assert_complete()
 
 
+class LoneLeader(RecoveryCase):
+    """Broker 3 stops as the last member of the ISR, and broker 2 is eligible."""
+
+    def stop_alone(self, records):
+        for i in (1, 2):
+            self.cluster[i].stop()
+            self.wait_left_isr(i)
+        values = [f"alone-{i}" for i in range(records)]
+        if values:
+            self.kcat("-P", "-X", "acks=1", text="\n".join(values) + "\n")
+        self.cluster[3].stop()
+        self.start(2, 1)
+        return values
+
+    def test_it_is_awaited_for_the_records_that_only_it_has(self):
+        self.written += self.stop_alone(50)
+        self.wait_state(leader=-1, awaited_brokers=[3])
+        self.start(3)
+        self.cluster.wait_in_sync()
+        self.assert_complete()
+
+    def test_it_is_not_awaited_without_such_records(self):
+        self.stop_alone(0)
+        self.assert_complete()
+
+    def test_an_empty_disk_in_its_place_ends_the_wait(self):
+        self.stop_alone(50)
+        self.wait_state(leader=-1, awaited_brokers=[3])
+        shutil.rmtree(self.data(3))
+        self.start(3)
+        self.assert_complete()
+
+
 class MissingVolumes(RecoveryCase):
     def start_without_volumes(self, *ids):
         for i in ids:

@@ -14,6 +14,8 @@ struct drain_call {
         int64_t broker_epoch, wait_ms, abandoned;
         bool replace, refreshed, cluster_stop;
         bool follows, leaving; /* ControlledShutdown */
+        const struct controlled_shutdown_partition *uncopied; /* likewise; the caller's */
+        size_t n_uncopied;
         struct stop_terms terms;
         struct host_stop host;
         char *id, *reason, *requested_by;

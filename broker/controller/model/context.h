@@ -89,6 +89,7 @@ struct ctx_slot { /* one replica */
         bool unverified : 1;             /* it said that the log has not been verified since a crash */
         bool behind : 1, has_time : 1;   /* as in election_replica */
         bool has_waited : 1;             /* likewise */
+        bool lacks_records : 1;          /* likewise, until the partition state records it */
         bool taken : 1;                  /* its leadership is being returned and is not yet counted */
         bool slow : 1;                   /* it was too slow as the successor of the current move */
         bool bounced : 1;                /* restarted; not yet taken out of the ISR */

@@ -55,9 +55,19 @@ const struct election_replica *recovery_eligible_successor(const struct election
 bool eligibility_outdated(const struct election_input *in)
 {
         for_each_replica (r, in)
-                if (r->eligible && !is_eligible(in, r))
+                if (r->eligible && (!is_eligible(in, r) || r->lacks_records))
                         return true;
         return false;
+}
+
+/* The broker epoch whose log is known to be complete; 0 if there is none. */
+static int64_t complete_epoch(const struct election_replica *r, bool is_member, int32_t leader)
+{
+        /* Without a leader the ISR may hold brokers that have restarted since. */
+        if (is_member && leader >= 0)
+                return r->broker_epoch;
+        /* Its log then never counts as intact, so it leads only after a comparison with that of the stopped leader. */
+        return r->lacks_records ? 0 : r->in_sync_epoch;
 }
 
 void eligibility_update(const struct election_input *in, struct election_result *result)
@@ -73,10 +83,7 @@ void eligibility_update(const struct election_input *in, struct election_result 
                 if (!member && !(frozen && !r->leaving && is_eligible(in, r)))
                         continue;
                 assert(e->n < ARRAY_SIZE(e->replicas));
-                /* Without a leader the ISR may hold brokers that have restarted since. */
-                e->replicas[e->n++] = (struct znode_eligible){
-                        .id = r->id,
-                        .broker_epoch = member && result->leader >= 0 ? r->broker_epoch : r->in_sync_epoch};
+                e->replicas[e->n++] = (struct znode_eligible){.id = r->id, .broker_epoch = complete_epoch(r, member, result->leader)};
         }
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "hook.h"
+#include "wire/controlled_shutdown.h"
 #include "world.h"
 
 struct request_to_controller {
@@ -28,6 +29,8 @@ struct request_to_controller {
                         bool is_protected, is_ahead;
                         int32_t leaders;
                         int64_t ruled_ms; /* when the controller responded to a controlled shutdown */
+                        struct controlled_shutdown_partition uncopied[PARTITIONS_MAX];
+                        size_t n_uncopied;
                 } stop;
                 struct {
                         const struct stop_request *ask;

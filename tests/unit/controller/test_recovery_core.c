@@ -281,6 +281,28 @@ static void a_missing_log_is_awaited_unless_another_eligible_one_may_be_complete
         assert_int_equal(elected(&f), 1);
 }
 
+static void a_replica_that_lacks_the_records_of_a_stopping_leader_is_recorded_as_unverified(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        given(&f);
+        f.in.leader = 0;
+        f.replicas[0].alive = true;
+        f.replicas[0].bounced = false;
+        assert_int_equal(elected(&f), 0);
+        assert_int_equal(f.out.kind, ELECTION_NONE);
+        f.replicas[1].lacks_records = true;
+        for (int is_alive = 1; is_alive >= 0; is_alive--) {
+                f.replicas[0].alive = is_alive;
+                (void)elected(&f);
+                assert_int_equal(f.out.kind, is_alive ? ELECTION_RENEW : ELECTION_LEADERLESS);
+                assert_int_equal(f.out.eligibility.n, 2);
+                assert_int_not_equal(f.out.eligibility.replicas[0].broker_epoch, 0);
+                assert_int_equal(f.out.eligibility.replicas[1].broker_epoch, 0);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -298,6 +320,7 @@ int main(void)
                 cmocka_unit_test(an_unreachable_leader_stays_unless_its_successor_is_known_to_be_complete),
                 cmocka_unit_test(an_isr_member_that_may_still_respond_precedes_an_eligible_replica),
                 cmocka_unit_test(a_missing_log_is_awaited_unless_another_eligible_one_may_be_complete),
+                cmocka_unit_test(a_replica_that_lacks_the_records_of_a_stopping_leader_is_recorded_as_unverified),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
