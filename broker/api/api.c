@@ -11,6 +11,7 @@
 #include "api/to_controller.h"
 #include "api/remedy/remedy.h"
 #include "api/session.h"
+#include "api/surveys.h"
 #include "api/throttle.h"
 #include "api/transactions.h"
 #include "base/clock.h"
@@ -287,7 +288,7 @@ static void dispatch(struct api *a, struct net_request *net, const struct wire_r
         r->session = *net->session;
         api_trace_begin(r);
         e = decode_body(r, header_len, max_entries_of(a, handler, on_bulk_thread));
-        if (e == -E2BIG && !on_bulk_thread)
+        if (!on_bulk_thread && (e == -E2BIG || (e >= 0 && api_is_large_survey(r))))
                 net_request_offload(net, dispatch_on_bulk_thread);
         else if (e < 0)
                 refuse(a, net, decode_problem(r, e), h);

@@ -75,7 +75,8 @@ void api_handle_controlled_shutdown(struct api_request *r)
                                               .follows = req->follows,
                                               .restarting = req->restarting,
                                               .leaving = req->leaving,
- .uncopied = req->uncopied.items, .n_uncopied = (size_t)MAX(req->uncopied.n, 0)};
+                                              .uncopied = req->uncopied.items,
+                                              .n_uncopied = (size_t)MAX(req->uncopied.n, 0)};
 
         controller_controlled_shutdown(r->api->env.controller, &q, on_shut_down, r);
 }

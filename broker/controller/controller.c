@@ -325,7 +325,7 @@ static int add_timers(struct controller *c)
         if (r >= 0)
                 r = loop_add_timer(c->loop, on_brokers_retry, c, &c->brokers.retry);
         if (r >= 0)
-                r = writer_init(c);
+                r = writer_init(c) ?: client_calls_init(c);
         if (r >= 0)
                 r = roll_call_init(c);
         if (r >= 0)
@@ -365,6 +365,7 @@ int controller_new(const struct controller_options *o, const struct controller_o
         c->active_id = -1;
         (void)pthread_mutex_init(&c->location_lock, NULL);
         (void)pthread_mutex_init(&c->post_lock, NULL);
+        list_init(&c->clients.waiting);
         (void)pthread_mutex_init(&c->farewell.lock, NULL);
         init_farewell_cond(&c->farewell.done_cond);
         list_init(&c->alters);

@@ -18,6 +18,7 @@ controller_lib = static_library('controller', files(
         'drain/stop_check.c',
         'engine/alter.c',
         'engine/brokers.c',
+        'engine/client_calls.c',
         'engine/controller_metrics.c',
         'engine/elector.c',
         'engine/health.c',

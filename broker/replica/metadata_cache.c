@@ -736,3 +736,15 @@ void metadata_cache_get_counts(struct metadata_cache *m, struct metadata_counts 
         each_locked(m, count_partition, ret);
         pthread_rwlock_unlock(&m->lock);
 }
+
+bool metadata_cache_has_more_partitions(struct metadata_cache *m, size_t limit)
+{
+        size_t n = 0;
+        void *value;
+
+        pthread_rwlock_rdlock(&m->lock);
+        for (size_t c = 0; n <= limit && map_next(m->topics, &c, NULL, NULL, &value);)
+                n += (size_t)((const struct cached_topic *)value)->n_partitions;
+        pthread_rwlock_unlock(&m->lock);
+        return n > limit;
+}

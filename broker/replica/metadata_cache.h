@@ -119,6 +119,8 @@ void metadata_cache_expect_topics(struct metadata_cache *m);
 void metadata_admit_filling(struct metadata_response *res);
 
 void metadata_cache_get_counts(struct metadata_cache *m, struct metadata_counts *ret);
+/* Takes time in proportion to @limit at most. */
+bool metadata_cache_has_more_partitions(struct metadata_cache *m, size_t limit);
 /* Every partition, topics in no order, partitions ascending; @fn runs under the read lock and must not call
  * back into the cache. */
 void metadata_cache_each(struct metadata_cache *m,

@@ -21,6 +21,7 @@
 #include "base/slog.h"
 #include "controller/controller.h"
 #include "mirror/subscription.h"
+#include "controller/engine/client_calls.h"
 #include "controller/engine/events.h"
 #include "controller/model/context.h"
 #include "controller/model/shutdown_copy_core.h"
@@ -145,6 +146,7 @@ struct controller {
 
         struct ctx ctx;
         struct writer writer;
+        struct client_calls clients;
         struct brokers brokers;
         struct list alters; /* alter_request */
         struct list moving; /* ctx_partition whose reassignment has something to be done */
@@ -232,6 +234,8 @@ struct ctl_call {
         struct loop_task task;
         struct controller *c;
         void (*run)(struct controller *c, struct ctl_call *call, bool active);
+        struct list node; /* for client_calls.h, as is the next */
+        void (*admitted)(struct controller *c, struct ctl_call *call, bool active);
 };
 void ctl_post(struct controller *c, struct ctl_call *call,
               void (*run)(struct controller *c, struct ctl_call *call, bool active));

@@ -46,6 +46,7 @@ void ctl_resign_to(struct controller *c, enum ctl_state to, const char *why)
         atomic_store(&c->public_epoch, 0);
         ctl_set_state(c, to); /* before anybody is answered, so that what they ask next is refused */
         c->events->resigned(c);
+        client_calls_reject(c);
         brokers_forget(c);
         if (ctx_init(&c->ctx) < 0) {
                 slog_error("controller-disabled",

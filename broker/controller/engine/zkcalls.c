@@ -36,7 +36,9 @@ static void on_result(const struct zk_result *res, void *userdata)
 {
         cleanup_with(freep) struct zk_call *call = userdata;
 
+        call->c->clients.in_zookeeper--;
         deliver(call, res);
+        client_calls_resume(call->c);
 }
 
 static void watched_free(struct watched *w)
@@ -110,6 +112,8 @@ static int submitted(struct zk_call *call, int r)
 {
         if (r < 0)
                 free(call);
+        else
+                call->c->clients.in_zookeeper++;
         return r;
 }
 

@@ -410,5 +410,5 @@ void controller_alter_configs(struct controller *c, const struct incremental_alt
         q->replace = replace;
         q->fn = fn;
         q->userdata = userdata;
-        ctl_post(c, &q->w.call, run);
+        client_calls_post(c, &q->w.call, run);
 }

@@ -541,5 +541,5 @@ void controller_delete_topics(struct controller *c, const struct delete_topics_r
         q->req = req;
         q->fn = fn;
         q->userdata = userdata;
-        ctl_post(c, &q->w.call, run);
+        client_calls_post(c, &q->w.call, run);
 }

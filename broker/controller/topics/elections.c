@@ -291,7 +291,7 @@ void controller_elect_leaders(struct controller *c, const struct elect_leaders_r
         q->req = req;
         q->fn = fn;
         q->userdata = userdata;
-        ctl_post(c, &q->w.call, run);
+        client_calls_post(c, &q->w.call, run);
 }
 
 /* --- the old tool's znode --- */

@@ -443,5 +443,5 @@ void controller_create_partitions(struct controller *c, const struct create_part
         q->req = req;
         q->fn = fn;
         q->userdata = userdata;
-        ctl_post(c, &q->w.call, run);
+        client_calls_post(c, &q->w.call, run);
 }

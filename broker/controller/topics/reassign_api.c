@@ -211,7 +211,7 @@ void controller_alter_reassignments(struct controller *c,
         q->req = req;
         q->fn = fn;
         q->userdata = userdata;
-        ctl_post(c, &q->w.call, run_alter);
+        client_calls_post(c, &q->w.call, run_alter);
 }
 
 /* --- list --- */
@@ -346,5 +346,5 @@ void controller_list_reassignments(struct controller *c,
         q->req = req;
         q->fn = fn;
         q->userdata = userdata;
-        ctl_post(c, &q->w.call, run_list);
+        client_calls_post(c, &q->w.call, run_list);
 }

@@ -379,5 +379,5 @@ void controller_create_topics(struct controller *c, const struct create_topics_r
         q->req = req;
         q->fn = fn;
         q->userdata = userdata;
-        ctl_post(c, &q->w.call, run);
+        client_calls_post(c, &q->w.call, run);
 }
