@@ -61,7 +61,8 @@ int last_records_list(struct replica_manager *m, struct arena *a, struct control
                         continue;
                 topic = arena_strndup(a, p->topic, strlen(p->topic));
                 if (topic)
-                        req->uncopied.items[req->uncopied.n++] = (struct controlled_shutdown_partition){wire_str(topic), p->index};
+                        req->uncopied.items[req->uncopied.n++] =
+                                (struct controlled_shutdown_partition){wire_str(topic), p->index};
                 else
                         r = -ENOMEM;
         }

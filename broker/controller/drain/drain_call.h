@@ -13,7 +13,7 @@ struct drain_call {
         int32_t broker_id;
         int64_t broker_epoch, wait_ms, abandoned;
         bool replace, refreshed, cluster_stop;
-        bool follows, leaving; /* ControlledShutdown */
+        bool follows, leaving;                                /* ControlledShutdown */
         const struct controlled_shutdown_partition *uncopied; /* likewise; the caller's */
         size_t n_uncopied;
         struct stop_terms terms;

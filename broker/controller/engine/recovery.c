@@ -34,10 +34,12 @@ static void take_eligibility(struct ctx_partition *p, const struct znode_eligibi
                 s->lacks_records = s->lacks_records && s->in_sync_epoch != 0 && !ctx_in_isr(p, s->broker_id);
 }
 
-void recovery_on_uncopied(struct controller *c, int32_t leader, const struct controlled_shutdown_partition *items, size_t n)
+void recovery_on_uncopied(struct controller *c, int32_t leader,
+                          const struct controlled_shutdown_partition *items, size_t n)
 {
         for (const struct controlled_shutdown_partition *it = items; n > 0; it++, n--) {
-                const struct ctx_topic *t = ctx_topic_n(&c->ctx, it->topic_name.data, (size_t)it->topic_name.len);
+                const struct ctx_topic *t =
+                        ctx_topic_n(&c->ctx, it->topic_name.data, (size_t)it->topic_name.len);
                 struct ctx_partition *p = t ? ctx_topic_partition(t, it->partition_index) : NULL;
 
                 if (!p || p->leader != leader)

@@ -667,7 +667,7 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         .leaving = p->finishing && s->removing,
                         .adding = s->adding,
                         .eligible = s->eligible,
-.lacks_records = s->lacks_records,
+                        .lacks_records = s->lacks_records,
                         .reports = ctx_broker_reports(s->broker),
                         .min_isr = min_isr_applied_by(s->broker, p),
                         .broker_epoch = s->broker->epoch,

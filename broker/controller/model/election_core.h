@@ -56,11 +56,11 @@ struct election_replica {
         bool announced, slow;   /* it is the successor of a pending move; it was one, and kept lagging */
         struct log_report tail; /* in a failover: tail_core.h */
         /* For recovery_core.h. */
-        bool adding;     /* by a reassignment */
-        bool eligible;   /* as the partition state records it */
+        bool adding;        /* by a reassignment */
+        bool eligible;      /* as the partition state records it */
         bool lacks_records; /* its leader is stopping, and has acknowledged records since it left the ISR */
-        bool reports;    /* its broker sends log reports */
-        int32_t min_isr; /* a lower bound of the min.insync.replicas that it applies as leader */
+        bool reports;       /* its broker sends log reports */
+        int32_t min_isr;    /* a lower bound of the min.insync.replicas that it applies as leader */
         int64_t broker_epoch, in_sync_epoch; /* current; as the partition state records it */
         struct log_report report;            /* of the current leader epoch and broker epoch */
 };

@@ -66,7 +66,8 @@ static int64_t complete_epoch(const struct election_replica *r, bool is_member, 
         /* Without a leader the ISR may hold brokers that have restarted since. */
         if (is_member && leader >= 0)
                 return r->broker_epoch;
-        /* Its log then never counts as intact, so it leads only after a comparison with that of the stopped leader. */
+        /* Its log then never counts as intact, so it leads only after a comparison with that of the stopped
+         * leader. */
         return r->lacks_records ? 0 : r->in_sync_epoch;
 }
 
@@ -83,7 +84,8 @@ void eligibility_update(const struct election_input *in, struct election_result 
                 if (!member && !(frozen && !r->leaving && is_eligible(in, r)))
                         continue;
                 assert(e->n < ARRAY_SIZE(e->replicas));
-                e->replicas[e->n++] = (struct znode_eligible){.id = r->id, .broker_epoch = complete_epoch(r, member, result->leader)};
+                e->replicas[e->n++] = (struct znode_eligible){
+                        .id = r->id, .broker_epoch = complete_epoch(r, member, result->leader)};
         }
 }
 

@@ -35,8 +35,8 @@ void recovery_decide(const struct election_input *in, struct recovery *ret);
  * is none while another ISR member may still take over. */
 const struct election_replica *recovery_eligible_successor(const struct election_input *in);
 
-/* Whether the state must be rewritten for a replica outside the ISR: it is recorded as eligible although the leader may commit without it,
- * which happens when min.insync.replicas is lowered, or it `lacks_records`. */
+/* Whether the state must be rewritten for a replica outside the ISR: it is recorded as eligible although the
+ * leader may commit without it, which happens when min.insync.replicas is lowered, or it `lacks_records`. */
 bool eligibility_outdated(const struct election_input *in);
 
 /* Fill result->eligibility for the leader and ISR in @result. */

@@ -320,7 +320,8 @@ int main(void)
                 cmocka_unit_test(an_unreachable_leader_stays_unless_its_successor_is_known_to_be_complete),
                 cmocka_unit_test(an_isr_member_that_may_still_respond_precedes_an_eligible_replica),
                 cmocka_unit_test(a_missing_log_is_awaited_unless_another_eligible_one_may_be_complete),
-                cmocka_unit_test(a_replica_that_lacks_the_records_of_a_stopping_leader_is_recorded_as_unverified),
+                cmocka_unit_test(
+                        a_replica_that_lacks_the_records_of_a_stopping_leader_is_recorded_as_unverified),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
