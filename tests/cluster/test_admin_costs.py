@@ -7,6 +7,7 @@ import unittest
 import admin_requests as a
 import cluster as c
 from harness import PATIENT, ClusterCase
+from rigs.ensemble import paused
 
 TOPICS = [f"events.{i}" for i in range(400)]
 
@@ -63,6 +64,31 @@ class Describing(ClusterCase):
         self.reader.socket.sendall(a.frame("DescribeConfigs", **a.topic_settings(TOPICS[:1])))
         self.cluster.start_zookeeper()
         self.assertIn(b"604800000", self.reader.receive())
+
+    def test_a_listing_of_many_partitions_leaves_the_network_threads(self):
+        self.writer.must("CreateTopics", **a.new_topics(["wide"], 150, 1))
+        self.addCleanup(self.writer.must, "DeleteTopics", TopicNames=["wide"], TimeoutMs=60000)
+        for api, fields in (("Metadata", {"Topics": None}), ("DescribeLogDirs", {"Topics": None}),
+                            ("DescribeTopicPartitions", {})):
+            before = self.cluster[1].metric("stepdown_net_bulk_requests_total")
+            self.writer.must(api, **fields)
+            self.assertGreater(self.cluster[1].metric("stepdown_net_bulk_requests_total"), before, api)
+
+    def test_a_drain_overtakes_the_changes_that_clients_have_queued(self):
+        controller = self.cluster.controller()
+        path = f"/v1/brokers/{controller.id % 3 + 1}/drain"
+        clients = [self.enterContext(contextlib.closing(a.Connection(controller))) for _ in range(20)]
+        admin = self.enterContext(contextlib.closing(controller.connect_admin(controller.admin_port, 60)))
+        self.addCleanup(controller.request, "DELETE", path)
+        began = len(controller.log)
+        with paused(self.cluster.zookeeper_pid()):
+            for n, (topic, client) in enumerate(zip(TOPICS[10:] * 2, itertools.cycle(clients))):
+                client.socket.sendall(a.frame("IncrementalAlterConfigs",
+                                              **a.new_setting([topic], "retention.bytes", 10**9 + n)))
+            admin.request("PUT", path, "{}", controller.credentials())
+        c.wait_for("all is done", lambda: (log := controller.log[began:]).count("config-changed") >= 780
+                   and "drain-complete" in log)
+        self.assertLess(controller.log[began:].partition("drain-complete")[0].count("config-changed"), 390)
 
     def test_a_drains_text_cannot_forge_output(self):
         text = "a\nsafe to stop\x1b[2J\x9b"
