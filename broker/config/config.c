@@ -27,6 +27,11 @@ static const char *const session_policy_names[N_SESSION_POLICIES + 1] = {
 /* In the order of the bits CLEANUP_…: "delete" is 1. */
 static const char *const cleanup_policies[] = {"delete", "compact", "compact,delete", NULL};
 
+static const char *const migration_policies[] = {[MIGRATION_DISABLED] = "disabled",
+                                                 [MIGRATION_UPGRADE] = "upgrade",
+                                                 [MIGRATION_DOWNGRADE] = "downgrade",
+                                                 [MIGRATION_BIDIRECTIONAL] = "bidirectional",
+                                                 NULL};
 static const char *const timestamp_types[] = {"CreateTime", "LogAppendTime", NULL};
 static const char *const compressions[] = {"uncompressed", "zstd", "lz4", "snappy", "gzip", "producer", NULL};
 
@@ -230,6 +235,10 @@ static const struct config_row rows[] = {
          .help = "Heartbeat interval with group.protocol=consumer."},
         {"group.consumer.max.size", CONFIG_INT32, AT(groups.consumer_max_size), "5000", 1, INT32_MAX,
          .help = "Maximum members of a group with group.protocol=consumer."},
+        {"group.consumer.migration.policy", CONFIG_ENUM, AT(groups.migration_policy), "bidirectional",
+         .choices = migration_policies,
+         .help = "How a group with members may change its protocol: upgrade (from classic to consumer), "
+                 "downgrade (back, once only classic members remain), bidirectional or disabled."},
         {"group.coordinator.max.groups", CONFIG_INT32, AT(groups.max_groups), "200000", 1, INT32_MAX,
          .help = "Number of groups at which this broker rejects new ones."},
         {"group.coordinator.max.bytes", CONFIG_INT64, AT(groups.max_bytes), "1073741824", 1, INT64_MAX,

@@ -76,7 +76,7 @@ static const struct key_group groups[] = {
         {"broker.id.generation.enable reserved.broker.max.id", NULL,
          "Stepdown keeps the ID in meta.properties, but generates none"},
         {"group.consumer.assignors group.consumer.m??.heartbeat.interval.ms "
-         "group.consumer.m??.session.timeout.ms group.consumer.migration.policy "
+         "group.consumer.m??.session.timeout.ms "
          "group.coordinator.new.enable group.coordinator.rebalance.protocols",
          NULL, "both consumer group protocols are always enabled, with the built-in assignors"},
         {"ssl.allow.*.changes ssl.*manager.algorithm ssl.protocol ssl.secure.random.implementation "

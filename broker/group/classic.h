@@ -33,6 +33,7 @@ struct classic {
         struct map *members, *instances;
         struct map *invited;    /* member ID -> its deadline; these got MEMBER_ID_REQUIRED (KIP-394) */
         struct map *supporters; /* tally of protocol names */
+        bool awaits_election;   /* its record has members but no leader, as a downgrade writes it */
         size_t n_joined;
         int64_t member_bytes;
         int64_t phase_end_ms;  /* for all members to join, or to sync */

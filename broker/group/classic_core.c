@@ -150,6 +150,7 @@ static void next_generation(struct group *g)
 {
         struct classic *c = g->classic;
 
+        c->awaits_election = false;
         c->generation = c->generation < INT32_MAX ? c->generation + 1 : 1;
         classic_set_protocol(g, c->protocol_type, c->leader ? classic_vote(g) : WIRE_NULL_STR);
         if (!c->leader) {

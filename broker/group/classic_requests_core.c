@@ -1,6 +1,7 @@
 /* JoinGroup, SyncGroup, Heartbeat and LeaveGroup. */
 #include "group/classic.h"
 #include "group/consumer.h"
+#include "group/mixed.h"
 #include "group/requests.h"
 #include "wire/heartbeat.h"
 #include "wire/leave_group.h"
@@ -99,10 +100,7 @@ static int16_t check_join(struct shard *s, struct group *g, const struct join_gr
                           const struct classic_member *old)
 {
         bool invited = g && g->classic && find_named(g->classic->invited, req->member_id);
-        int16_t error = check_join_request(&s->env->options, req);
 
-        if (error != KAFKA_NONE)
-                return error;
         if (!is_compatible(g, req, old))
                 return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
         if (req->member_id.len > 0 && !old && !invited)
@@ -211,9 +209,14 @@ int16_t handle_join(struct shard *s, struct group *g, struct group_part *p)
         const struct join_group_request *req = p->call->request;
         struct classic_member *m = find_member(g, req->member_id, req->group_instance_id);
         struct wire_str former_id = group_call_copy(p->call, m ? m->id : WIRE_NULL_STR);
-        int16_t error = check_join(s, g, req, m);
+        int16_t error = check_join_request(&s->env->options, req);
         bool is_new = !m;
 
+        if (error != KAFKA_NONE)
+                return error;
+        if (g && g->consumer && group_size(g) > 0)
+                return mixed_join(g, p->call);
+        error = check_join(s, g, req, m);
         if (error != KAFKA_NONE)
                 return error;
         g = group_get(s, p->group_id);
@@ -247,8 +250,11 @@ int16_t handle_sync(struct shard *s, struct group *g, struct group_part *p)
 {
         const struct sync_group_request *req = p->call->request;
         struct classic_member *m;
-        int16_t error = classic_identify(g, req->member_id, req->group_instance_id, req->generation_id, &m);
+        int16_t error;
 
+        if (g && g->consumer)
+                return mixed_sync(g, p->call);
+        error = classic_identify(g, req->member_id, req->group_instance_id, req->generation_id, &m);
         if (error != KAFKA_NONE)
                 return error;
         if (contradicts(req->protocol_type, g->classic->protocol_type) ||
@@ -279,16 +285,19 @@ int16_t handle_heartbeat(struct shard *s, struct group *g, struct group_part *p)
 {
         const struct heartbeat_request *req = p->call->request;
         struct classic_member *m;
-        int16_t error = classic_identify(g, req->member_id, req->group_instance_id, req->generation_id, &m);
+        int16_t error;
 
         (void)s;
+        if (g && g->consumer)
+                return mixed_heartbeat(g, p->call);
+        error = classic_identify(g, req->member_id, req->group_instance_id, req->generation_id, &m);
         if (error != KAFKA_NONE)
                 return error;
         classic_renew_session(g, m);
         return g->classic->state == CLASSIC_PREPARING ? KAFKA_REBALANCE_IN_PROGRESS : KAFKA_NONE;
 }
 
-/* Admin clients remove members of KIP-848 groups with LeaveGroup, too. */
+/* The sender is a classic member of a KIP-848 group, or an admin client that removes any member. */
 static int16_t leave_consumer_group(struct group *g, struct wire_str member_id, struct wire_str instance_id)
 {
         struct consumer_member *m = consumer_find_member(g, member_id, instance_id);
@@ -297,7 +306,7 @@ static int16_t leave_consumer_group(struct group *g, struct wire_str member_id, 
                 return KAFKA_UNKNOWN_MEMBER_ID;
         if (member_id.len > 0 && !wire_str_same(m->id, member_id))
                 return KAFKA_FENCED_INSTANCE_ID;
-        consumer_evict(g, m, "member removed");
+        consumer_evict(g, m, m->metadata.classic ? "member left" : "member removed");
         return KAFKA_NONE;
 }
 

@@ -196,7 +196,7 @@ void classic_store(struct group *g)
                 .protocol_type = c->protocol_type,
                 .generation = c->generation,
                 .protocol = c->protocol,
-                .leader = c->leader ? c->leader->id : WIRE_NULL_STR,
+                .leader = c->leader && !c->awaits_election ? c->leader->id : WIRE_NULL_STR,
                 .current_state_timestamp = g->changed_real_ms,
                 .members.items = shard_scratch(g->shard, map_count(c->members), sizeof(*v.members.items)),
         };
@@ -253,5 +253,6 @@ void classic_replay(struct group *g, const struct group_metadata_value *v)
         classic_set_protocol(g, v->protocol_type, v->protocol);
         for (int32_t i = 0; v->protocol.len >= 0 && i < v->members.n; i++)
                 replay_member(g, v, &v->members.items[i]);
+        c->awaits_election = map_count(c->members) > 0 && v->leader.len < 0;
         c->state = map_count(c->members) > 0 ? CLASSIC_STABLE : CLASSIC_EMPTY;
 }

@@ -38,6 +38,8 @@ struct consumer_member {
         struct member_progress progress;
         struct member_session session;
         int64_t revoke_end_ms;
+        int64_t step_end_ms; /* a classic member must send JoinGroup or SyncGroup by then; 0: neither is due
+                              */
 };
 
 struct consumer {
@@ -45,8 +47,10 @@ struct consumer {
         int64_t topics_hash;      /* of the subscribed topics at `epoch` */
         uint64_t catalog_version; /* that the hash was last compared with */
         struct map *members, *instances;
-        struct map *views;   /* of struct regex_view */
-        struct map *holders; /* tally of struct partition_id over `assigned` and `revoking` */
+        size_t n_classic;       /* members that use the classic protocol (mixed.h) */
+        struct map *supporters; /* tally of their protocol names */
+        struct map *views;      /* of struct regex_view */
+        struct map *holders;    /* tally of struct partition_id over `assigned` and `revoking` */
 };
 
 /* consumer_state_core.c. Each store function writes a record and applies it. */
@@ -63,6 +67,14 @@ void consumer_store(struct group *g, enum group_record_type type, struct wire_st
 void consumer_store_target(struct group *g, struct consumer_member *m, struct partition_set target);
 void consumer_store_progress(struct group *g, struct consumer_member *m, const struct member_progress *p);
 void consumer_store_removal(struct group *g, struct consumer_member *m);
+/* A static member returns as @id and keeps its target. The partitions of @old are released here, and the
+ * caller acquires them again with consumer_reconcile(). */
+void consumer_replace_instance(struct group *g, struct consumer_member *old, struct wire_str id);
+/* Sets the subscribed topics of @v, unless @n is negative. Returns whether they changed. */
+bool consumer_update_names(struct shard *s, struct member_metadata_value *v, const struct wire_str *names,
+                           int32_t n);
+/* How many members are assigned @id or are revoking it. */
+size_t consumer_count_holders(struct group *g, const struct partition_id *id);
 void consumer_raise_epoch(struct group *g, const char *reason, struct wire_str member_id);
 
 /* consumer_target_core.c */
@@ -78,5 +90,6 @@ void consumer_activate(struct group *g); /* after the replay: pending revocation
 /* Moves @m toward its target. @owned: what it reports to own; NULL if unchanged. Returns whether its
  * assignment changed. */
 bool consumer_reconcile(struct group *g, struct consumer_member *m, const struct partition_set *owned);
+int64_t consumer_session_timeout_ms(const struct group *g, const struct consumer_member *m);
 void consumer_evict(struct group *g, struct consumer_member *m, const char *reason);
 void consumer_on_timer(struct group *g);

@@ -34,11 +34,6 @@ static bool may_own_any(const struct partition_set *owned, struct partition_set 
         return set.n > 0 && (!owned || partition_set_count_common(set, *owned) > 0);
 }
 
-static size_t count_holders(struct group *g, const struct partition_id *id)
-{
-        return shard_tally(g->shard, g->consumer->holders, id, sizeof(*id), 0);
-}
-
 /* The member has nothing left to revoke: it enters the target epoch with the partitions that are free. */
 static void acquire(struct group *g, const struct consumer_member *m, struct member_progress *next)
 {
@@ -52,7 +47,8 @@ static void acquire(struct group *g, const struct consumer_member *m, struct mem
 
                 if (kept)
                         next->assigned.items[next->assigned.n++] = *kept;
-                else if (count_holders(g, id) == (partition_set_find(m->progress.revoking, id) != NULL))
+                else if (consumer_count_holders(g, id) ==
+                         (partition_set_find(m->progress.revoking, id) != NULL))
                         next->assigned.items[next->assigned.n++] = (struct held_partition){*id, next->epoch};
         }
         next->state = next->assigned.n == m->target.n ? MEMBER_STABLE : MEMBER_UNRELEASED;
@@ -67,7 +63,7 @@ static void check_step(struct group *g, const struct consumer_member *m, const s
                 const struct partition_id *id = &next->assigned.items[i].id;
 
                 assert(partition_set_find(m->target, id));
-                assert(count_holders(g, id) == 0 || partition_set_find(m->progress.assigned, id) ||
+                assert(consumer_count_holders(g, id) == 0 || partition_set_find(m->progress.assigned, id) ||
                        partition_set_find(m->progress.revoking, id));
         }
 }
@@ -104,26 +100,47 @@ bool consumer_reconcile(struct group *g, struct consumer_member *m, const struct
         return changed;
 }
 
+int64_t consumer_session_timeout_ms(const struct group *g, const struct consumer_member *m)
+{
+        return m->metadata.classic ? m->metadata.classic->session_timeout_ms
+                                   : group_env(g)->options.consumer_session_timeout_ms;
+}
+
 void consumer_evict(struct group *g, struct consumer_member *m, const char *reason)
 {
         consumer_raise_epoch(g, reason, m->id);
         consumer_store_removal(g, m);
 }
 
+struct deadline {
+        int64_t ms;
+        const char *reason;
+};
+
+static struct deadline next_deadline(const struct consumer_member *m)
+{
+        struct deadline d = {m->session.end_ms, "session timeout"};
+
+        if (m->progress.state == MEMBER_UNREVOKED && m->revoke_end_ms < d.ms)
+                d = (struct deadline){m->revoke_end_ms,
+                                      "partitions not revoked within the rebalance timeout"};
+        if (m->metadata.classic && m->step_end_ms > 0 && m->step_end_ms < d.ms)
+                d = (struct deadline){m->step_end_ms,
+                                      "no JoinGroup or SyncGroup within the rebalance timeout"};
+        return d;
+}
+
 void consumer_on_timer(struct group *g)
 {
         regex_views_continue(g);
         map_for_each (struct consumer_member, m, g->consumer->members) {
-                bool revoking = m->progress.state == MEMBER_UNREVOKED && m->revoke_end_ms < m->session.end_ms;
-                int64_t deadline_ms = revoking ? m->revoke_end_ms : m->session.end_ms;
+                const struct deadline d = next_deadline(m);
 
-                if (deadline_ms > group_env(g)->now_ms) {
-                        group_wake_by(g, deadline_ms);
+                if (d.ms > group_env(g)->now_ms) {
+                        group_wake_by(g, d.ms);
                         continue;
                 }
                 group_env(g)->expired_members++;
-                consumer_evict(g, m,
-                               revoking ? "partitions not revoked within the rebalance timeout"
-                                        : "session timeout");
+                consumer_evict(g, m, d.reason);
         }
 }

@@ -1,6 +1,7 @@
 /* ConsumerGroupHeartbeat. A null field of the request means that it has not changed. */
 #include "group/classic.h"
 #include "group/consumer.h"
+#include "group/migration.h"
 #include "group/regex.h"
 #include "group/regex_view.h"
 #include "group/requests.h"
@@ -12,11 +13,6 @@
 /* librdkafka can omit the rebalance timeout and its partitions when it rejoins right after leaving. Rejecting
  * that would be fatal for the consumer. */
 #define DEFAULT_REBALANCE_TIMEOUT_MS 300000
-
-struct refusal {
-        int16_t error;
-        const char *message;
-};
 
 static const char *find_invalid_field(const struct consumer_group_heartbeat_request *req, int16_t version)
 {
@@ -70,20 +66,19 @@ static struct refusal check_request(const struct group_call *call)
         return (struct refusal){0};
 }
 
-static struct refusal check_joiner(struct shard *s, const struct group *g,
+static struct refusal check_joiner(struct shard *s, struct group *g,
                                    const struct consumer_group_heartbeat_request *req,
                                    const struct consumer_member *m)
 {
         const struct consumer_member *same_id = consumer_find_member(g, req->member_id, WIRE_NULL_STR);
 
         if (g && g->classic && group_size(g) > 0)
-                return (struct refusal){KAFKA_GROUP_ID_NOT_FOUND,
-                                        "the group has members that use the classic protocol: stop them all "
-                                        "before changing group.protocol"};
+                return migration_check_upgrade(g);
         if (same_id && same_id != m)
                 return (struct refusal){KAFKA_FENCED_INSTANCE_ID,
                                         "the member ID belongs to another instance"};
-        if (m && m != same_id && m->progress.epoch != EPOCH_LEAVE_STATIC)
+        /* A classic static member never announces that it leaves, so its successor cannot wait for that. */
+        if (m && m != same_id && m->progress.epoch != EPOCH_LEAVE_STATIC && !m->metadata.classic)
                 return (struct refusal){KAFKA_UNRELEASED_INSTANCE_ID,
                                         "another member is using this group.instance.id"};
         if (!m && group_size(g) >= (size_t)s->env->options.consumer_max_size)
@@ -100,6 +95,8 @@ static struct refusal check_member(const struct consumer_group_heartbeat_request
         if (!wire_str_same(m->id, req->member_id))
                 return (struct refusal){KAFKA_FENCED_INSTANCE_ID,
                                         "another member has taken over this group.instance.id"};
+        if (m->metadata.classic)
+                return (struct refusal){KAFKA_UNKNOWN_MEMBER_ID, "that member uses the classic protocol"};
         if (req->member_epoch < 0 || req->member_epoch == m->progress.epoch)
                 return (struct refusal){0};
         /* The response that raised its epoch was lost, for example in a coordinator move. */
@@ -144,37 +141,13 @@ static struct partition_set owned_partitions(struct shard *s,
         return partition_set_parse(s, topics, topics ? n : 0, 0);
 }
 
-static int compare_names(const void *a, const void *b)
-{
-        return wire_str_compare(*(const struct wire_str *)a, *(const struct wire_str *)b);
-}
-
-/* Each update function returns whether the value changed. */
+/* Returns whether the value changed. */
 static bool update_text(struct wire_str *field, struct wire_str to)
 {
         if (to.len < 0 || wire_str_same(*field, to))
                 return false;
         *field = to;
         return true;
-}
-
-/* Sorted, because clients resend a subscription in any order. */
-static bool update_names(struct shard *s, struct member_metadata_value *v, const struct wire_str *names,
-                         int32_t n)
-{
-        struct wire_str *sorted = n >= 0 ? shard_scratch(s, (size_t)n, sizeof(*sorted)) : NULL;
-        bool changed = n != v->subscribed_topic_names.n;
-
-        if (!sorted)
-                return false;
-        for (int32_t i = 0; i < n; i++)
-                sorted[i] = names[i];
-        qsort(sorted, (size_t)n, sizeof(*sorted), compare_names);
-        for (int32_t i = 0; !changed && i < n; i++)
-                changed = !wire_str_same(sorted[i], v->subscribed_topic_names.items[i]);
-        v->subscribed_topic_names.items = sorted;
-        v->subscribed_topic_names.n = n;
-        return changed;
 }
 
 static struct consumer_member *update_member(struct group *g, const struct group_call *call,
@@ -192,17 +165,18 @@ static struct consumer_member *update_member(struct group *g, const struct group
                 v = m->metadata;
         if (req->member_epoch == EPOCH_JOIN) {
                 /* A restarted instance does not inherit the kind of subscription that it no longer sends. */
-                reassign |= req->subscribed_topic_names.n < 0 && update_names(g->shard, &v, NULL, 0);
+                reassign |= req->subscribed_topic_names.n < 0 && consumer_update_names(g->shard, &v, NULL, 0);
                 reassign |= req->subscribed_topic_regex.len < 0 &&
                             update_text(&v.subscribed_topic_regex, wire_str(""));
         }
-        reassign |=
-                update_names(g->shard, &v, req->subscribed_topic_names.items, req->subscribed_topic_names.n);
+        reassign |= consumer_update_names(g->shard, &v, req->subscribed_topic_names.items,
+                                          req->subscribed_topic_names.n);
         reassign |= update_text(&v.subscribed_topic_regex, req->subscribed_topic_regex);
         reassign |= update_text(&v.server_assignor, req->server_assignor);
         changed = req->rebalance_timeout_ms >= 0 && req->rebalance_timeout_ms != v.rebalance_timeout_ms;
         if (changed)
                 v.rebalance_timeout_ms = req->rebalance_timeout_ms;
+        changed |= TAKE_PTR(v.classic) != NULL;
         changed |= update_text(&v.rack_id, req->rack_id);
         changed |= update_text(&v.client_id, call->client_id);
         changed |= update_text(&v.client_host, call->client_host);
@@ -211,19 +185,6 @@ static struct consumer_member *update_member(struct group *g, const struct group
         if (reassign || changed)
                 consumer_store(g, RECORD_MEMBER_METADATA, id, &v);
         return find_named(g->consumer->members, id);
-}
-
-/* A static member returns under a new member ID and keeps its target. Its predecessor's partitions are
- * released here and acquired again by the reconciliation of this heartbeat. */
-static void replace_instance(struct group *g, struct consumer_member *old, struct wire_str id)
-{
-        struct consumer_member *m;
-
-        consumer_store(g, RECORD_MEMBER_METADATA, id, &old->metadata);
-        m = find_named(g->consumer->members, id);
-        if (m)
-                consumer_store_target(g, m, old->target);
-        consumer_store_removal(g, old);
 }
 
 static void leave(struct group *g, struct consumer_member *m, struct group_call *call)
@@ -270,11 +231,15 @@ static void beat(struct group *g, struct consumer_member *m, struct group_call *
         /* Clients send every field again after an error, when they may have missed an assignment. */
         bool resent = req->rebalance_timeout_ms >= 0 && owned;
 
+        if (g->classic && group_size(g) > 0) {
+                migration_upgrade(g);
+                m = consumer_find_member(g, req->member_id, req->instance_id);
+        }
         classic_delete(g);
-        if (!consumer_get(g))
+        if (g->shard->failed || !consumer_get(g))
                 return;
         if (m && !wire_str_same(m->id, id))
-                replace_instance(g, m, id);
+                consumer_replace_instance(g, m, id);
         m = update_member(g, call, id);
         if (g->shard->failed)
                 return;

@@ -14,9 +14,12 @@ struct consumer *consumer_get(struct group *g)
         c = g->consumer = shard_checked(g->shard, calloc(1, sizeof(*c)));
         if (!c)
                 return NULL;
-        *c = (struct consumer){
-                .members = map_new(), .instances = map_new(), .views = map_new(), .holders = map_new()};
-        if (!c->members || !c->instances || !c->views || !c->holders)
+        *c = (struct consumer){.members = map_new(),
+                               .instances = map_new(),
+                               .views = map_new(),
+                               .holders = map_new(),
+                               .supporters = map_new()};
+        if (!c->members || !c->instances || !c->views || !c->holders || !c->supporters)
                 consumer_free(g);
         return shard_checked(g->shard, g->consumer);
 }
@@ -70,6 +73,48 @@ static void apply_target(struct group *g, struct consumer_member *m, const struc
                   : no_partitions);
 }
 
+static bool lists_protocol(const struct classic_member_metadata *c, struct wire_str name)
+{
+        for (int32_t i = 0; i < c->supported_protocols.n; i++)
+                if (wire_str_same(c->supported_protocols.items[i].name, name))
+                        return true;
+        return false;
+}
+
+/* The copy has 1 to GROUP_PROTOCOLS_MAX distinct protocols, whatever the record says. */
+static struct classic_member_metadata *copy_classic(struct shard *s, struct arena *a,
+                                                    const struct classic_member_metadata *from)
+{
+        int32_t n = from ? MIN(from->supported_protocols.n, GROUP_PROTOCOLS_MAX) : 0;
+        struct classic_member_metadata *to = n > 0 ? shard_checked(s, arena_alloc(a, 1, sizeof(*to))) : NULL;
+        struct stored_protocol *all = to ? shard_checked(s, arena_alloc(a, (size_t)n, sizeof(*all))) : NULL;
+
+        if (!all)
+                return NULL;
+        *to = (struct classic_member_metadata){from->session_timeout_ms, {all, 0}};
+        for (int32_t i = 0; i < n; i++) {
+                const struct stored_protocol *p = &from->supported_protocols.items[i];
+
+                if (!lists_protocol(to, p->name))
+                        all[to->supported_protocols.n++] = (struct stored_protocol){
+                                shard_copy(s, a, p->name),
+                                wire_str_as_bytes(shard_copy(s, a, wire_bytes_as_str(p->metadata)))};
+        }
+        return to;
+}
+
+static void count_classic(struct group *g, const struct classic_member_metadata *c, int delta)
+{
+        if (!c)
+                return;
+        g->consumer->n_classic += (size_t)delta;
+        for (int32_t i = 0; i < c->supported_protocols.n; i++) {
+                struct wire_str name = c->supported_protocols.items[i].name;
+
+                shard_tally(g->shard, g->consumer->supporters, name.data, (size_t)name.len, delta);
+        }
+}
+
 /* @v may point into the member's present metadata. */
 static void apply_metadata(struct group *g, struct consumer_member *m, const struct member_metadata_value *v)
 {
@@ -92,6 +137,9 @@ static void apply_metadata(struct group *g, struct consumer_member *m, const str
         copy.subscribed_topic_names.items = names;
         for (size_t i = 0; i < ARRAY_SIZE(strings); i++)
                 *strings[i] = shard_copy(s, &a, *strings[i]);
+        copy.classic = copy_classic(s, &a, v->classic);
+        count_classic(g, m->metadata.classic, -1);
+        count_classic(g, copy.classic, 1);
         remove_named(g->consumer->instances, m->metadata.instance_id, m);
         if (copy.instance_id.len >= 0)
                 shard_put(s, g->consumer->instances, copy.instance_id, m);
@@ -119,6 +167,7 @@ static struct consumer_member *member_new(struct group *g, struct wire_str id)
 static void member_free(struct group *g, struct consumer_member *m)
 {
         regex_view_release(g, m);
+        count_classic(g, m->metadata.classic, -1);
         partition_set_keep(g->shard, &m->target, no_partitions);
         set_held(g, &m->progress.assigned, no_partitions);
         set_held(g, &m->progress.revoking, no_partitions);
@@ -141,6 +190,7 @@ void consumer_free(struct group *g)
         map_free(c->instances);
         map_free(c->views);
         map_free(c->holders);
+        map_free(c->supporters);
         free(TAKE_PTR(g->consumer));
 }
 
@@ -229,6 +279,46 @@ void consumer_store_removal(struct group *g, struct consumer_member *m)
         consumer_store(g, RECORD_MEMBER_ASSIGNMENT, m->id, NULL);
         consumer_store(g, RECORD_MEMBER_TARGET, m->id, NULL);
         consumer_store(g, RECORD_MEMBER_METADATA, m->id, NULL);
+}
+
+void consumer_replace_instance(struct group *g, struct consumer_member *old, struct wire_str id)
+{
+        struct consumer_member *m;
+
+        consumer_store(g, RECORD_MEMBER_METADATA, id, &old->metadata);
+        m = find_named(g->consumer->members, id);
+        if (m)
+                consumer_store_target(g, m, old->target);
+        consumer_store_removal(g, old);
+}
+
+static int compare_names(const void *a, const void *b)
+{
+        return wire_str_compare(*(const struct wire_str *)a, *(const struct wire_str *)b);
+}
+
+/* Sorted, because clients resend a subscription in any order. */
+bool consumer_update_names(struct shard *s, struct member_metadata_value *v, const struct wire_str *names,
+                           int32_t n)
+{
+        struct wire_str *sorted = n >= 0 ? shard_scratch(s, (size_t)n, sizeof(*sorted)) : NULL;
+        bool changed = n != v->subscribed_topic_names.n;
+
+        if (!sorted)
+                return false;
+        for (int32_t i = 0; i < n; i++)
+                sorted[i] = names[i];
+        qsort(sorted, (size_t)n, sizeof(*sorted), compare_names);
+        for (int32_t i = 0; !changed && i < n; i++)
+                changed = !wire_str_same(sorted[i], v->subscribed_topic_names.items[i]);
+        v->subscribed_topic_names.items = sorted;
+        v->subscribed_topic_names.n = n;
+        return changed;
+}
+
+size_t consumer_count_holders(struct group *g, const struct partition_id *id)
+{
+        return shard_tally(g->shard, g->consumer->holders, id, sizeof(*id), 0);
 }
 
 void consumer_raise_epoch(struct group *g, const char *reason, struct wire_str member_id)

@@ -8,6 +8,7 @@
 #include "group/group.h"
 #include "group/group_metrics.h"
 #include "group/host.h"
+#include "group/successors.h"
 #include "replica/metadata_cache.h"
 #include "replica/replica_manager.h"
 #include "wire/internal_topics.h"
@@ -19,6 +20,7 @@ struct group_coordinator {
         int64_t timer_ms, next_expiry_ms;
         _Atomic int64_t retention_minutes;
         struct group_env env;
+        struct mixing_brokers mixing;
         struct internal_hosts hosts;
 };
 
@@ -71,6 +73,14 @@ static void update_catalog(struct group_coordinator *c)
         c->env.catalog = TAKE_PTR(next);
 }
 
+static enum successors successors_of(const struct shard *s)
+{
+        struct group_coordinator *c = container_of(s->env, struct group_coordinator, env);
+        const struct internal_host *h = s->userdata;
+
+        return successors_judge(&c->mixing, c->metadata, h->partition, c->env.now_ms);
+}
+
 static void begin_event(struct group_coordinator *c)
 {
         c->env.now_ms = c->hosts.now_ms = clock_mono_ms();
@@ -121,6 +131,7 @@ static void on_notified(void *hosts)
         struct group_coordinator *c = container_of(hosts, struct group_coordinator, hosts);
 
         begin_event(c);
+        successors_observe(&c->mixing, c->metadata);
         internal_hosts_take_notices(&c->hosts);
         end_event(c);
 }
@@ -270,6 +281,7 @@ int group_coordinator_new(struct loop *loop, const struct group_options *o, stru
                 return -ENOMEM;
         c->metadata = metadata;
         c->env.options = *o;
+        c->env.successors = successors_of;
         c->retention_minutes = o->retention_minutes;
         c->next_expiry_ms = clock_mono_ms() + o->retention_check_interval_ms;
         timer_wheel_init(&c->env.timers, clock_mono_ms());
@@ -293,6 +305,7 @@ struct group_coordinator *group_coordinator_free(struct group_coordinator *c)
                 return NULL;
         internal_hosts_done(&c->hosts);
         catalog_free(c->env.catalog);
+        successors_done(&c->mixing);
         loop_timer_remove(c->timer);
         free(c);
         return NULL;

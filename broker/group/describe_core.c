@@ -8,7 +8,7 @@
 #include "wire/describe_groups.h"
 #include "wire/list_groups.h"
 
-#define MEMBER_TYPE_CONSUMER 1
+enum { MEMBER_TYPE_CLASSIC, MEMBER_TYPE_CONSUMER };
 
 size_t group_size(const struct group *g)
 {
@@ -136,7 +136,7 @@ describe_member(struct group_call *call, const struct catalog *catalog, const st
                 .subscribed_topic_regex = group_call_copy(call, v->subscribed_topic_regex),
                 .assignment = describe_partitions(call, catalog, m->progress.assigned),
                 .target_assignment = describe_partitions(call, catalog, m->target),
-                .member_type = MEMBER_TYPE_CONSUMER,
+                .member_type = v->classic ? MEMBER_TYPE_CLASSIC : MEMBER_TYPE_CONSUMER,
         };
 }
 

@@ -8,6 +8,12 @@
 
 #define MEMBER_OVERHEAD_BYTES 512 /* the struct and its map entries */
 
+/* Why a request is rejected. All zero: it is not. */
+struct refusal {
+        int16_t error;
+        const char *message;
+};
+
 struct member_session {
         int64_t end_ms;
         bool silent; /* see silence.h */

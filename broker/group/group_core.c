@@ -143,6 +143,7 @@ void shard_write(struct shard *s, enum group_record_type type, const void *key, 
 void shard_clear_records(struct shard *s)
 {
         s->transaction = NULL;
+        s->indivisible = false;
         buf_done(&s->records);
         buf_done(&s->encoded);
         arena_done(&s->scratch);

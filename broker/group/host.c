@@ -26,11 +26,13 @@ void group_host_flush(struct internal_host *h)
 {
         struct shard *s = h->shard;
         int16_t error = KAFKA_UNKNOWN_SERVER_ERROR;
-        bool wrote = s->records.len > 0;
+        const struct record_spec *records = (struct record_spec *)s->records.data;
+        size_t n = s->records.len / sizeof(*records);
+        bool wrote = n > 0;
 
         if (!s->failed)
-                error = internal_log_append(h->log, s->transaction, (struct record_spec *)s->records.data,
-                                            s->records.len / sizeof(struct record_spec));
+                error = s->indivisible ? internal_log_append_atomic(h->log, records, n)
+                                       : internal_log_append(h->log, s->transaction, records, n);
         if (error != KAFKA_NONE || !internal_log_status(h->log).serves) {
                 internal_host_fail(h, s->failed ? "out of memory" : kafka_error_name(error));
                 return;

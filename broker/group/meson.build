@@ -12,9 +12,12 @@ group_lib = static_library('group', files(
         'coordinator.c',
         'deletion_core.c',
         'describe_core.c',
+        'embedded_core.c',
         'group_core.c',
         'group_metrics.c',
         'host.c',
+        'migration_core.c',
+        'mixed_core.c',
         'offset_requests_core.c',
         'offsets_core.c',
         'partition_set_core.c',
@@ -24,5 +27,6 @@ group_lib = static_library('group', files(
         'replay_core.c',
         'shard_core.c',
         'silence_core.c',
+        'successors.c',
     ), include_directories: inc, dependencies: [replica_dep, pcre2_dep])
 group_dep = declare_dependency(link_with: group_lib, dependencies: [replica_dep, pcre2_dep])

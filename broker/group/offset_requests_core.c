@@ -51,11 +51,11 @@ static int16_t check_consumer_committer(const struct group *g, const struct offs
 
         if (!m)
                 return KAFKA_UNKNOWN_MEMBER_ID;
-        if (version < 9)
+        if (version < 9 && !m->metadata.classic)
                 return KAFKA_UNSUPPORTED_VERSION;
         for (int32_t i = 0; epoch != m->progress.epoch && i < req->topics.n; i++)
                 if (epoch > m->progress.epoch || !held_since(g, m, &req->topics.items[i], epoch))
-                        return KAFKA_STALE_MEMBER_EPOCH;
+                        return m->metadata.classic ? KAFKA_ILLEGAL_GENERATION : KAFKA_STALE_MEMBER_EPOCH;
         return KAFKA_NONE;
 }
 

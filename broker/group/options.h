@@ -12,10 +12,14 @@
 /* Room for the largest classic group with the largest SyncGroup request. */
 #define GROUP_BATCH_MAX_BYTES (64 << 20)
 
+/* The ways in which a group with members may change its protocol. */
+enum migration_policy { MIGRATION_DISABLED, MIGRATION_UPGRADE, MIGRATION_DOWNGRADE, MIGRATION_BIDIRECTIONAL };
+
 struct group_options {
         int64_t min_session_timeout_ms, max_session_timeout_ms, initial_rebalance_delay_ms;
         int64_t consumer_session_timeout_ms, consumer_heartbeat_interval_ms;
         int32_t max_size, consumer_max_size, max_groups, offset_metadata_max_bytes;
+        int migration_policy;
         int64_t max_bytes;
         int64_t retention_minutes, retention_check_interval_ms, commit_timeout_ms;
 };

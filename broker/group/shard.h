@@ -12,12 +12,22 @@
 #include "group/options.h"
 #include "wire/record_batch.h"
 
+struct shard;
+
+/* Whether the brokers that could take over a shard can coordinate a group with members of both protocols. */
+enum successors {
+        SUCCESSORS_MIX,
+        SUCCESSORS_UNKNOWN, /* a replica is offline, and may return with release 0.8 */
+        SUCCESSORS_OLD,     /* a live broker runs release 0.8 or Apache Kafka */
+};
+
 /* Shared by the shards of a broker. The caller sets the clocks and the catalog before each event. */
 struct group_env {
         struct group_options options;
         int64_t now_ms, real_ms;
         int64_t doubt_ms; /* real_ms may be ahead by this much, which must not make anything expire */
         struct catalog *catalog;
+        enum successors (*successors)(const struct shard *s);
         struct uuid next_member_id; /* random at first */
         struct timer_wheel timers;
         int64_t n_groups, n_offsets, bytes, rebalances, commits, expired_members;
@@ -34,6 +44,7 @@ struct shard {
 
         const struct txn_producer *transaction; /* that the records belong to; NULL: none */
         struct buf records;                     /* of struct record_spec */
+        bool indivisible;                       /* a replica must have all of the records or none */
         struct list replies;                    /* of struct group_part */
         bool failed;                            /* out of memory */
 };

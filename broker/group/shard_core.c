@@ -1,6 +1,7 @@
 /* The life of a shard, and the dispatch of its events. */
 #include "group/classic.h"
 #include "group/consumer.h"
+#include "group/migration.h"
 #include "group/offsets.h"
 #include "group/pending.h"
 #include "group/requests.h"
@@ -9,17 +10,18 @@
 static const struct {
         int16_t (*handle)(struct shard *s, struct group *g, struct group_part *p);
         bool allows_empty_id; /* old clients commit offsets under the group "" */
+        bool moves_members;
 } handlers[] = {
         [KEY_OFFSET_COMMIT] = {handle_commit, true},
         [KEY_OFFSET_FETCH] = {handle_fetch, true},
-        [KEY_JOIN_GROUP] = {handle_join, false},
-        [KEY_HEARTBEAT] = {handle_heartbeat, false},
-        [KEY_LEAVE_GROUP] = {handle_leave, false},
+        [KEY_JOIN_GROUP] = {handle_join, false, true},
+        [KEY_HEARTBEAT] = {handle_heartbeat, false, true},
+        [KEY_LEAVE_GROUP] = {handle_leave, false, true},
         [KEY_SYNC_GROUP] = {handle_sync, false},
         [KEY_DESCRIBE_GROUPS] = {handle_describe, true},
         [KEY_DELETE_GROUPS] = {handle_delete, true},
         [KEY_OFFSET_DELETE] = {handle_offset_delete, false},
-        [KEY_CONSUMER_GROUP_HEARTBEAT] = {handle_consumer_heartbeat, false},
+        [KEY_CONSUMER_GROUP_HEARTBEAT] = {handle_consumer_heartbeat, false, true},
         [KEY_CONSUMER_GROUP_DESCRIBE] = {handle_consumer_describe, false},
 };
 
@@ -60,6 +62,7 @@ void shard_activate(struct shard *s)
                 if (g->consumer)
                         consumer_activate(g);
                 silence_activate(g);
+                migration_resume(g);
         }
 }
 
@@ -74,7 +77,10 @@ void shard_handle(struct shard *s, struct group_part *p)
                 error = handlers[p->call->key].handle(s, g, p);
         if (error != REPLY_DEFERRED)
                 shard_reply(s, p, error);
-        group_free_if_unused(find_named(s->groups, p->group_id));
+        g = find_named(s->groups, p->group_id);
+        if (g && handlers[p->call->key].moves_members)
+                migration_try_downgrade(g);
+        group_free_if_unused(g);
 }
 
 struct shard *shard_run_timer(struct group_env *env)
@@ -90,6 +96,7 @@ struct shard *shard_run_timer(struct group_env *env)
                 classic_on_timer(g);
         if (g->consumer)
                 consumer_on_timer(g);
+        migration_try_downgrade(g);
         silence_on_timer(g);
         s = g->shard;
         group_free_if_unused(g);

@@ -74,8 +74,7 @@ void silence_activate(struct group *g)
                         resume_session(g, m->id, &m->session, m->session_timeout_ms);
         if (g->consumer)
                 map_for_each (struct consumer_member, m, g->consumer->members)
-                        resume_session(g, m->id, &m->session,
-                                       group_env(g)->options.consumer_session_timeout_ms);
+                        resume_session(g, m->id, &m->session, consumer_session_timeout_ms(g, m));
         if (group_has_silences(g) || group_size(g) > 0)
                 store_in(g, group_has_silences(g) ? STORE_EVERY_MS : FIRST_STORE_MS);
 }

@@ -186,6 +186,15 @@ int16_t internal_log_append(struct internal_log *l, const struct txn_producer *t
         return error;
 }
 
+int16_t internal_log_append_atomic(struct internal_log *l, const struct record_spec *records, size_t n)
+{
+        const struct record_batch_spec spec = RECORD_BATCH_SPEC_PLAIN;
+        cleanup_with(buf_donep) struct buf batch = {0};
+
+        return record_batch_build(&spec, records, n, &batch) < 0 ? KAFKA_UNKNOWN_SERVER_ERROR
+                                                                 : append_batch(l, &batch);
+}
+
 int16_t internal_log_append_marker(struct internal_log *l, const struct marker_write *w)
 {
         cleanup_with(buf_donep) struct buf batch = {0};

@@ -38,6 +38,9 @@ void internal_log_mark_loaded(struct internal_log *l);
  * be NULL. */
 int16_t internal_log_append(struct internal_log *l, const struct txn_producer *transaction,
                             const struct record_spec *records, size_t n) must_check;
+/* The same as one batch, of any size that the topic allows. */
+int16_t internal_log_append_atomic(struct internal_log *l, const struct record_spec *records, size_t n)
+        must_check;
 int16_t internal_log_append_marker(struct internal_log *l, const struct marker_write *w) must_check;
 /* Whether the producer may append now. */
 int16_t internal_log_guard_error(struct internal_log *l, const struct txn_producer *p,

@@ -202,6 +202,7 @@ static int apply_brokers(struct metadata_cache *m, const struct update_metadata_
 
                 brokers[i].id = b->id;
                 brokers[i].is_stepdown = b->is_stepdown;
+                brokers[i].is_after_0_8 = b->is_after_0_8;
                 brokers[i].draining = b->draining;
                 if (b->drained)
                         brokers[i].drained_ms =
@@ -535,6 +536,21 @@ bool metadata_cache_leader(struct metadata_cache *m, struct wire_str topic, int3
         }
         pthread_rwlock_unlock(&m->lock);
         return p;
+}
+
+int32_t metadata_cache_replica(struct metadata_cache *m, struct wire_str topic, int32_t partition,
+                               int32_t index)
+{
+        const struct cached_topic *t;
+        const struct cached_partition *p;
+        int32_t id;
+
+        pthread_rwlock_rdlock(&m->lock);
+        t = metadata_find_topic(m, topic);
+        p = t ? metadata_find_partition(t, partition) : NULL;
+        id = p && index < p->n_replicas ? p->ids[index] : -1;
+        pthread_rwlock_unlock(&m->lock);
+        return id;
 }
 
 bool metadata_cache_broker(struct metadata_cache *m, int32_t id, struct metadata_broker *ret)

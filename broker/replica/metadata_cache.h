@@ -27,6 +27,7 @@ struct metadata_broker {
         int32_t port;
         bool several_listeners;
         bool is_stepdown;   /* only a Stepdown controller reports it */
+        bool is_after_0_8;  /* likewise */
         bool draining;      /* likewise */
         int64_t drained_ms; /* clock_mono_ms(): since when it has been draining and led nothing; 0: it has not
                              */
@@ -81,6 +82,9 @@ int metadata_cache_fill_response(struct metadata_cache *m, const struct metadata
 /* false: unknown partition. */
 bool metadata_cache_leader(struct metadata_cache *m, struct wire_str topic, int32_t partition,
                            struct metadata_leader *ret);
+/* The broker of the partition's replica at @index; -1 if there is none. */
+int32_t metadata_cache_replica(struct metadata_cache *m, struct wire_str topic, int32_t partition,
+                               int32_t index);
 bool metadata_cache_broker(struct metadata_cache *m, int32_t id, struct metadata_broker *ret);
 /* A live broker's address on one listener, copied into @a. */
 bool metadata_cache_endpoint(struct metadata_cache *m, int32_t id, const char *listener, struct arena *a,

@@ -64,6 +64,18 @@ static const struct wire_field group_epoch_value_fields[] = {
 const struct wire_message group_epoch_value_wire =
         MESSAGE(group_epoch_value, "ConsumerGroupMetadataValue", -1, 0, 0, 0);
 
+static const struct wire_field stored_protocol_fields[] = {
+        FIELD(stored_protocol, name, STRING, 0, LAST),
+        FIELD(stored_protocol, metadata, BYTES, 0, LAST),
+};
+const struct wire_struct stored_protocol_wire = STRUCT_TABLE(stored_protocol);
+
+static const struct wire_field classic_member_metadata_fields[] = {
+        FIELD(classic_member_metadata, session_timeout_ms, INT32, 0, LAST),
+        ARRAY_OF(classic_member_metadata, supported_protocols, stored_protocol, 0, LAST),
+};
+const struct wire_struct classic_member_metadata_wire = STRUCT_TABLE(classic_member_metadata);
+
 static const struct wire_field member_metadata_value_fields[] = {
         FIELD(member_metadata_value, instance_id, STRING, 0, LAST, NULL_FROM(0)),
         FIELD(member_metadata_value, rack_id, STRING, 0, LAST, NULL_FROM(0)),
@@ -73,6 +85,8 @@ static const struct wire_field member_metadata_value_fields[] = {
         FIELD(member_metadata_value, subscribed_topic_regex, STRING, 0, LAST, NULL_FROM(0)),
         FIELD(member_metadata_value, rebalance_timeout_ms, INT32, 0, LAST, DEFAULT(-1)),
         FIELD(member_metadata_value, server_assignor, STRING, 0, LAST, NULL_FROM(0)),
+        STRUCT_PTR(member_metadata_value, classic, classic_member_metadata, 0, LAST, NULL_FROM(0),
+                   DEFAULT_NULL, TAG(0)),
 };
 const struct wire_message member_metadata_value_wire =
         MESSAGE(member_metadata_value, "ConsumerGroupMemberMetadataValue", -1, 0, 0, 0);

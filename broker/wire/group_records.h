@@ -81,6 +81,18 @@ struct group_epoch_value {
 
 extern const struct wire_message group_epoch_value_wire;
 
+struct stored_protocol {
+        struct wire_str name;
+        struct wire_bytes metadata;
+};
+
+struct classic_member_metadata {
+        int32_t session_timeout_ms;
+        WIRE_ARRAY(struct stored_protocol) supported_protocols;
+};
+
+extern const struct wire_struct stored_protocol_wire, classic_member_metadata_wire;
+
 struct member_metadata_value {
         struct wire_str instance_id; /* may be null */
         struct wire_str rack_id;     /* may be null */
@@ -89,7 +101,8 @@ struct member_metadata_value {
         WIRE_ARRAY(struct wire_str) subscribed_topic_names;
         struct wire_str subscribed_topic_regex; /* may be null */
         int32_t rebalance_timeout_ms;
-        struct wire_str server_assignor; /* may be null */
+        struct wire_str server_assignor;         /* may be null */
+        struct classic_member_metadata *classic; /* NULL unless the member uses the classic protocol */
 };
 
 extern const struct wire_message member_metadata_value_wire;

@@ -45,6 +45,7 @@ static const struct wire_field update_metadata_request_live_broker_fields[] = {
         FIELD(update_metadata_request_live_broker, draining, BOOL, 6, LAST, TAG(7300), IGNORABLE),
         FIELD(update_metadata_request_live_broker, drained, BOOL, 6, LAST, TAG(7301), IGNORABLE),
         FIELD(update_metadata_request_live_broker, is_stepdown, BOOL, 6, LAST, TAG(7302), IGNORABLE),
+        FIELD(update_metadata_request_live_broker, is_after_0_8, BOOL, 6, LAST, TAG(7303), IGNORABLE),
 };
 const struct wire_struct update_metadata_request_live_broker_wire =
         STRUCT_TABLE(update_metadata_request_live_broker);

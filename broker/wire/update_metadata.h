@@ -44,8 +44,9 @@ struct update_metadata_request_live_broker {
         WIRE_ARRAY(struct update_metadata_request_endpoint) endpoints; /* v1+ */
         struct wire_str rack;                                          /* v2+, may be null */
         bool draining;                                                 /* Stepdown's tagged field, v6+ */
-        bool drained;     /* likewise: it is draining and leads no partition */
-        bool is_stepdown; /* likewise */
+        bool drained;      /* likewise: it is draining and leads no partition */
+        bool is_stepdown;  /* likewise */
+        bool is_after_0_8; /* likewise: it runs Stepdown 0.9 or later */
 };
 
 struct update_metadata_request {

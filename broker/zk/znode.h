@@ -67,6 +67,7 @@ struct znode_broker {
         /* Our own keys, of a process that has registered before; otherwise 0. Its first broker epoch, and the
          * latest one in which it lost a leadership whose successor lacked records. */
         int64_t first_epoch, abandoned_epoch;
+        bool states_release; /* only decoded: Stepdown does since 0.9 */
         int64_t timestamp_ms;
 };
 int znode_broker_encode(const struct znode_broker *b, struct buf *out) must_check;

@@ -248,6 +248,7 @@ static int decode_into(const json_t *j, struct znode_broker *b)
         if (znode_int64(json_object_get(j, "first_epoch"), 1, INT64_MAX, &b->first_epoch) < 0 ||
             znode_int64(json_object_get(j, "abandoned_epoch"), 0, INT64_MAX, &b->abandoned_epoch) < 0)
                 b->first_epoch = b->abandoned_epoch = 0;
+        b->states_release = json_is_string(json_object_get(j, "release"));
         v = json_object_get(j, "timestamp");
         return v ? znode_int64(v, INT64_MIN, INT64_MAX, &b->timestamp_ms) : 0;
 }

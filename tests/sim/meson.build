@@ -10,6 +10,9 @@ test('sim', exe, suite: 'sim', protocol: 'exitcode', timeout: 120,
 exe = executable('test_sim_groups', 'test_groups.c', dependencies: [group_rig_dep, cmocka_dep])
 test('sim/groups', exe, suite: 'sim', protocol: 'exitcode', timeout: 120, env: sanitized ? ['STEPDOWN_SIM_RUNS=200'] : [])
 
+exe = executable('test_sim_group_migration', 'test_group_migration.c', dependencies: [group_rig_dep, cmocka_dep])
+test('sim/group_migration', exe, suite: 'sim', protocol: 'exitcode', timeout: 120, env: sanitized ? ['STEPDOWN_SIM_RUNS=100'] : [])
+
 exe = executable('test_sim_damage', 'test_damage.c', dependencies: [broker_dep, cmocka_dep])
 test('sim/damage', exe, suite: 'sim', protocol: 'exitcode', timeout: 120, env: sanitized ? ['STEPDOWN_SIM_RUNS=2000'] : [])
 

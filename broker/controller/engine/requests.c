@@ -191,6 +191,7 @@ static int fill_broker(const struct ctx_broker *b, struct arena *a,
         ret->v0_host = wire_str("");
         ret->rack = wire_str(b->info.rack);
         ret->is_stepdown = !znode_broker_is_kafka(&b->info);
+        ret->is_after_0_8 = b->info.states_release;
         ret->draining = b->drain != NULL;
         ret->drained = ret->draining && b->leaders == 0;
         ret->endpoints.items = arena_alloc(a, b->info.n_endpoints + 1, sizeof(*ret->endpoints.items));

@@ -86,9 +86,14 @@ void rig_set_topics(struct rig *r, int32_t a_partitions, int32_t b_partitions)
         r->env.catalog = c;
 }
 
+static enum successors successors_of(const struct shard *s)
+{
+        return container_of(s->env, struct rig, env)->successors;
+}
+
 void rig_init(struct rig *r)
 {
-        *r = (struct rig){.env = {.now_ms = 1, .real_ms = 1700000000000}};
+        *r = (struct rig){.env = {.now_ms = 1, .real_ms = 1700000000000, .successors = successors_of}};
         r->env.options = (struct group_options){
                 .min_session_timeout_ms = 6000,
                 .max_session_timeout_ms = 1800000,
@@ -97,6 +102,7 @@ void rig_init(struct rig *r)
                 .consumer_heartbeat_interval_ms = 1000,
                 .max_size = 100,
                 .consumer_max_size = 100,
+                .migration_policy = MIGRATION_BIDIRECTIONAL,
                 .max_groups = 100,
                 .offset_metadata_max_bytes = 8,
                 .max_bytes = 1 << 24,

@@ -27,6 +27,7 @@ struct rig {
         bool lagging;               /* replication waits for rig_replicate() */
         int fail_allocation;        /* if positive, the next request's allocation of this number fails */
         struct topic_rights rights; /* of the next requests */
+        enum successors successors;
         struct list held;
         struct arena arena; /* all calls and records */
 };

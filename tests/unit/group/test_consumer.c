@@ -252,10 +252,11 @@ static void a_join_without_timeout_and_partitions_is_accepted(void **state)
         assert_int_equal(rig_mask(send_beat(*state, req)->assignment), ALL);
 }
 
-static void only_an_empty_group_changes_its_protocol(void **state)
+static void without_migration_only_an_empty_group_changes_its_protocol(void **state)
 {
         const struct join_group_request join = rig_join_request(NOBODY, "instance");
 
+        ((struct rig *)*state)->env.options.migration_policy = MIGRATION_DISABLED;
         beat(*state, "x", 0, 0);
         assert_error(rig_commit(*state, wire_str("x"), 1, 0, 42), KAFKA_NONE);
         assert_error(rig_send(*state, KEY_JOIN_GROUP, 9, &join), KAFKA_INCONSISTENT_GROUP_PROTOCOL);
@@ -293,7 +294,7 @@ int main(void)
                 rig_test(a_regex_follows_the_acls_across_moves),
                 rig_test(members_with_different_rights_keep_their_topics_in_a_move),
                 rig_test(a_join_without_timeout_and_partitions_is_accepted),
-                rig_test(only_an_empty_group_changes_its_protocol),
+                rig_test(without_migration_only_an_empty_group_changes_its_protocol),
                 rig_test(a_full_group_and_an_unknown_assignor_are_rejected),
         };
 
