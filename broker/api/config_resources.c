@@ -20,6 +20,17 @@ static bool is_wanted(const struct list_config_resources_request *req, int8_t ty
                memchr(req->resource_types.items, type, (size_t)req->resource_types.n);
 }
 
+/* Kafka also has broker loggers, client metrics and groups, of which Stepdown lists none. */
+static bool has_unknown_type(const struct list_config_resources_request *req)
+{
+        static const int8_t known[] = {CONFIG_ENTITY_TOPIC, CONFIG_ENTITY_BROKER, 8, 16, 32};
+
+        for (int32_t i = 0; i < req->resource_types.n; i++)
+                if (!memchr(known, req->resource_types.items[i], sizeof(known)))
+                        return true;
+        return false;
+}
+
 static int list_resources(struct api_request *r, struct list_config_resources_response *res)
 {
         struct list_config_resources_response_resource *all;
@@ -27,6 +38,10 @@ static int list_resources(struct api_request *r, struct list_config_resources_re
         char *ids;
         int32_t n = 0;
 
+        if (has_unknown_type(r->body)) {
+                res->error_code = KAFKA_UNSUPPORTED_VERSION;
+                return 0;
+        }
         if (metadata_cache_is_filling(r->api->env.metadata, clock_mono_ms()))
                 return -EAGAIN; /* the missing topics would pass for deleted */
         if (metadata_cache_fill_response(r->api->env.metadata, &(struct metadata_request){.topics.n = -1}, 12,

@@ -1,7 +1,9 @@
 /* The ACL, SCRAM credential and quota APIs, which any broker serves on its security thread. */
 #include "api/guards.h"
 
+#include "replica/metadata_cache.h"
 #include "security/store.h"
+#include "wire/create_acls.h"
 
 static void on_done(const void *response, void *userdata)
 {
@@ -26,9 +28,34 @@ void api_handle_security(struct api_request *r)
         security_store_submit(q);
 }
 
+static bool creates_two_phase_commit(const struct api_request *r)
+{
+        const struct create_acls_request *req = r->body;
+
+        for (int32_t i = 0; r->header.api_key == KEY_CREATE_ACLS && i < req->creations.n; i++)
+                if (req->creations.items[i].operation == ACL_TWO_PHASE_COMMIT)
+                        return true;
+        return false;
+}
+
+static bool may_have_old_broker(struct api_request *r)
+{
+        int32_t n = metadata_cache_brokers(r->api->env.metadata, NULL, 0);
+        struct metadata_broker *live = arena_alloc(&r->arena, (size_t)n + 1, sizeof(*live));
+
+        if (!live || n == 0 || metadata_cache_brokers(r->api->env.metadata, live, n) != n)
+                return true;
+        while (n > 0 && live[n - 1].is_after_0_8)
+                n--;
+        return n > 0;
+}
+
 void api_handle_acls(struct api_request *r)
 {
-        if (r->api->env.authorizes)
+        /* Release 0.8 takes a znode with that operation for malformed, and denies all use of its resource. */
+        if (r->api->env.authorizes && creates_two_phase_commit(r) && may_have_old_broker(r))
+                api_deny_items(r, KAFKA_UNSUPPORTED_VERSION);
+        else if (r->api->env.authorizes)
                 api_handle_security(r);
         else if (r->header.api_key == KEY_DESCRIBE_ACLS)
                 api_deny(r, KAFKA_SECURITY_DISABLED);

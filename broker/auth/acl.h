@@ -31,6 +31,7 @@ enum acl_operation {
         ACL_IDEMPOTENT_WRITE,
         ACL_CREATE_TOKENS,
         ACL_DESCRIBE_TOKENS,
+        ACL_TWO_PHASE_COMMIT,
         N_ACL_OPERATIONS
 };
 #define ACL_BIT(operation) (1 << (operation))

@@ -23,6 +23,7 @@ const char *const acl_operation_names[] = {"Unknown",
                                            "IdempotentWrite",
                                            "CreateTokens",
                                            "DescribeTokens",
+                                           "TwoPhaseCommit",
                                            NULL};
 const char *const acl_permission_names[] = {"Unknown", "Any", "Deny", "Allow", NULL};
 

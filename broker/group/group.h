@@ -27,6 +27,7 @@ struct group {
         struct consumer *consumer;
         struct topic_offsets **topics; /* sorted by wire_str_compare() */
         int32_t n_topics;
+        int32_t n_pending;        /* its offsets in open transactions; see pending.h */
         int64_t changed_real_ms;  /* of the last membership change; offset retention starts no earlier */
         struct map *silences;     /* member ID -> struct member_silence_value, as in the log; may be NULL */
         int64_t silence_due_ms;   /* when to write them next; 0: never */
@@ -83,7 +84,7 @@ void shard_write(struct shard *s, enum group_record_type type, const void *key, 
                  int16_t version);
 
 struct group *group_get(struct shard *s, struct wire_str id); /* finds or creates it; NULL on failure */
-void group_free_if_unused(struct group *g); /* if it has no protocol, offsets or silence record */
+void group_free_if_unused(struct group *g); /* if it has no protocol, offset of any kind or silence record */
 size_t group_size(const struct group *g);   /* its members; @g may be NULL */
 void group_wake_by(struct group *g, int64_t deadline_ms);
 /* Logs and counts a rebalance. */

@@ -171,7 +171,7 @@ struct group *group_get(struct shard *s, struct wire_str id)
 
 void group_free_if_unused(struct group *g)
 {
-        if (!g || g->classic || g->consumer || g->n_topics > 0 || group_has_silences(g))
+        if (!g || g->classic || g->consumer || g->n_topics > 0 || g->n_pending > 0 || group_has_silences(g))
                 return;
         group_env(g)->n_groups--;
         group_env(g)->bytes -= GROUP_OVERHEAD_BYTES + 2 * g->id.len;

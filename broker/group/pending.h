@@ -1,6 +1,8 @@
 /* Offsets that were committed inside open transactions. They take effect with a commit marker, unless a later
  * record has the same key: the later record wins, as it does in compaction. Keys and values are kept encoded.
- */
+ *
+ * Such an offset keeps its group in existence. After superseding or deleting one, call
+ * group_free_if_unused(). */
 #pragma once
 
 #include "group/group.h"

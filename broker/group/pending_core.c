@@ -8,16 +8,30 @@
 
 struct pending_offset {
         struct wire_bytes value;
-        uint64_t sequence; /* orders the offsets of different transactions */
+        struct group *group; /* NULL if the key is not an offset's */
+        uint64_t sequence;   /* orders the offsets of different transactions */
 };
 
 static void drop(struct shard *s, struct map *held, const void *key, size_t key_len)
 {
         struct pending_offset *p = map_remove(held, key, key_len);
 
-        if (p)
-                s->env->bytes -= PENDING_OVERHEAD_BYTES + (int64_t)key_len + p->value.len;
+        if (!p)
+                return;
+        s->env->bytes -= PENDING_OVERHEAD_BYTES + (int64_t)key_len + p->value.len;
+        if (p->group)
+                p->group->n_pending--;
         free(p);
+}
+
+static struct group *group_of(struct shard *s, struct wire_bytes key)
+{
+        struct offset_commit_key k;
+
+        if (key.len < 2 || load_be16(key.data) > RECORD_OFFSET ||
+            wire_decode(&offset_commit_key_wire, 0, key.data + 2, (size_t)key.len - 2, &s->scratch, &k) < 0)
+                return NULL;
+        return group_get(s, k.group);
 }
 
 void pending_add(struct shard *s, int64_t producer_id, struct wire_bytes key, struct wire_bytes value)
@@ -39,7 +53,10 @@ void pending_add(struct shard *s, int64_t producer_id, struct wire_bytes key, st
                 return;
         }
         *p = (struct pending_offset){{memcpy(p + 1, value.data, (size_t)value.len), value.len},
+                                     group_of(s, key),
                                      s->n_pending_added++};
+        if (p->group)
+                p->group->n_pending++;
         s->env->bytes += PENDING_OVERHEAD_BYTES + key.len + value.len;
 }
 
@@ -69,12 +86,14 @@ int pending_end(struct shard *s, int64_t producer_id, bool commit)
 
         while (held && map_next(held, &cursor, &data, &len, (void **)&p)) {
                 const struct wire_bytes key = {data, (int32_t)len};
+                struct group *g = p->group;
 
                 if (commit)
                         drop_earlier(s, key, p->sequence);
                 if (commit && shard_apply_record(s, key, p->value, 0) < 0)
                         r = -EBADMSG;
                 drop(s, held, data, len);
+                group_free_if_unused(g);
         }
         map_free(held);
         return r;

@@ -41,6 +41,7 @@ struct shard *shard_free(struct shard *s, struct list *unanswered)
 {
         if (!s)
                 return NULL;
+        pending_free(s);
         map_for_each (struct group, g, s->groups) {
                 classic_free(g);
                 consumer_free(g);
@@ -49,7 +50,6 @@ struct shard *shard_free(struct shard *s, struct list *unanswered)
                 group_free_if_unused(g);
         }
         list_splice_back(unanswered, &s->replies);
-        pending_free(s);
         shard_clear_records(s);
         map_free(s->groups);
         free(s);

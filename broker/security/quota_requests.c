@@ -143,6 +143,42 @@ static const char *operation_problem(const struct alter_client_quotas_request_op
                        : "a quota must be a positive whole number of bytes per second";
 }
 
+static const char *operations_problem(const struct alter_client_quotas_request_entry *change,
+                                      const struct quota_entity *e)
+{
+        unsigned seen = 0;
+
+        for (int32_t i = 0; i < change->ops.n; i++) {
+                const char *problem = operation_problem(&change->ops.items[i], e);
+                unsigned bit;
+
+                if (problem)
+                        return problem;
+                bit = 1U << index_of(quota_keys, N_QUOTA_KINDS, change->ops.items[i].key);
+                if (seen & bit)
+                        return "a request may change a quota only once";
+                seen |= bit;
+        }
+        return NULL;
+}
+
+/* Neither of two entries for one entity is applied, because clients keep one result per entity. */
+static bool is_repeated(const struct alter_client_quotas_request *req, const struct quota_entity *e)
+{
+        int32_t n = 0;
+
+        for (int32_t i = 0; i < req->entries.n; i++) {
+                struct quota_entity other = {0};
+                bool same = !read_entity(&req->entries.items[i], &other);
+
+                for (int type = 0; same && type < N_QUOTA_TYPES; type++)
+                        same = other.names[type].len == e->names[type].len &&
+                               (e->names[type].len <= 0 || wire_str_same(other.names[type], e->names[type]));
+                n += same;
+        }
+        return n > 1;
+}
+
 int quotas_list_results(const struct alter_client_quotas_request *req, int16_t error, struct arena *a,
                         struct alter_client_quotas_response *res)
 {
@@ -171,8 +207,9 @@ int quotas_alter(struct zk_admin *z, struct between_writes keep_up,
                                               ? "change at most 1000 entities per request"
                                               : read_entity(change, &entity);
 
-                for (int32_t k = 0; !problem && k < change->ops.n; k++)
-                        problem = operation_problem(&change->ops.items[k], &entity);
+                if (!problem)
+                        problem = is_repeated(req, &entity) ? "a request may name an entity only once"
+                                                            : operations_problem(change, &entity);
                 out->error_message = wire_str(problem);
                 if (!problem)
                         out->error_code =

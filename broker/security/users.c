@@ -180,8 +180,8 @@ static int16_t plan(struct alter_user_scram_credentials_request_upsertion u, str
         *ret_message = wire_str("use SCRAM-SHA-256 or SCRAM-SHA-512");
         if (u.mechanism != SASL_SCRAM_SHA_256 && u.mechanism != SASL_SCRAM_SHA_512)
                 return KAFKA_UNSUPPORTED_SASL_MECHANISM;
-        *ret_message = wire_str("a request may change a credential only once");
-        if (c->named[u.mechanism])
+        *ret_message = wire_str("a request may change only one credential of a user, and only once");
+        if (c->named[SASL_SCRAM_SHA_256] || c->named[SASL_SCRAM_SHA_512])
                 return KAFKA_DUPLICATE_RESOURCE;
         c->named[u.mechanism] = true;
         *ret_message = wire_str("use 4096 to 16384 iterations and a salt of 1 to 256 bytes");

@@ -520,6 +520,77 @@ class Differential(DifferentialCase):
             results.append([*errors, producer.send(self.topic, b"c"), producer.end(True)])
         self.assertEqual(results, [[45, 45, 0, 0]] * 2)
 
+    def test_config_resource_types(self):
+        for kinds in ([1], [2, 64], [0], [-1], [16], [32]):
+            self.compare("ListConfigResources", 1, {"ResourceTypes": kinds})
+
+    def test_quotas_that_are_named_twice(self):
+        def entry(user, *keys):
+            return {"Entity": [{"EntityType": "user", "EntityName": user}],
+                    "Ops": [{"Key": key + "_byte_rate", "Value": 1e9} for key in keys]}
+
+        for entries in ([entry("a", "producer", "consumer"), entry(None, "producer")],
+                        [entry("a", "producer", "producer"), entry("b", "producer")],
+                        [entry("a", "producer"), entry("b", "producer"), entry("a", "consumer")],
+                        [entry(None, "producer")] * 2):
+            self.compare("AlterClientQuotas", 1, {"Entries": entries, "ValidateOnly": True})
+
+    def test_two_credentials_of_a_user(self):
+        def credential(name, mechanism):
+            return {"Name": name, "Mechanism": mechanism, "Iterations": 4096, "Salt": b"salt",
+                    "SaltedPassword": bytes(32 * mechanism)}
+
+        for body in ({"Upsertions": [credential("a", 1), credential("b", 1), credential("a", 2)]},
+                     {"Upsertions": [credential("b", 2)], "Deletions": [{"Name": "b", "Mechanism": 1}]}):
+            ours, _ = self.compare("AlterUserScramCredentials", 0, body)
+            self.assertIn(92, [result["ErrorCode"] for result in ours["Results"]])
+
+    def test_heartbeat_to_an_unknown_group(self):
+        self.await_coordinator()
+        for epoch in (1, -1):
+            self.compare("ConsumerGroupHeartbeat", 1, {"GroupId": "absent", "MemberId": "m", "MemberEpoch": epoch})
+
+    def test_lone_static_member_with_another_assignor(self):
+        self.await_coordinator()
+        for assignor, error in (("range", 0), ("roundrobin", 23)):
+            ours, _ = self.compare("JoinGroup", 9, {
+                "GroupId": self.topic, "SessionTimeoutMs": 600000, "RebalanceTimeoutMs": 600000, "GroupInstanceId": "i",
+                "ProtocolType": "other", "Protocols": [{"Name": assignor, "Metadata": b""}]}, lambda r: r["ErrorCode"])
+            self.assertEqual(ours["ErrorCode"], error)
+
+    def test_group_with_only_a_transactions_offsets(self):
+        self.create(self.topic)
+        self.await_coordinator()
+        for broker in self.both:
+            producer = Producer(broker.cluster, "committer")
+            self.assertEqual([producer.init(), producer.add_group(self.topic),
+                              producer.commit_offset(self.topic, self.topic, 1)], [0] * 3)
+            self.addCleanup(producer.end, False)
+        self.compare("DescribeGroups", 6, {"Groups": [self.topic]})
+        self.compare("ListGroups", 5, {}, lambda r: [g for g in r["Groups"] if g["GroupId"] == self.topic])
+
+
+class AuthorizingKafka(OneKafka):
+    def kafka_settings(self, _node):
+        return SETTINGS | {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                           "super.users": "User:ANONYMOUS"}
+
+
+class Acls(DifferentialCase):
+    kafka_class = AuthorizingKafka
+    config = DifferentialCase.config | {"authorizer.class.name": "AclAuthorizer", "super.users": "User:ANONYMOUS"}
+
+    def test_two_phase_commit(self):
+        self.create(self.topic)  # the broker has its metadata
+        self.compare("CreateAcls", 3, {"Creations": [{
+            "ResourceType": 5, "ResourceName": "id", "ResourcePatternType": 3, "Principal": "User:a", "Host": "*",
+            "Operation": 15, "PermissionType": 3}]})
+        query = {"ResourceTypeFilter": 1, "ResourceNameFilter": None, "PatternTypeFilter": 1, "PrincipalFilter": None,
+                 "HostFilter": None, "Operation": 15, "PermissionType": 1}
+        for broker in self.both:
+            c.wait_for("the ACL is listed", lambda b=broker: call(b, "DescribeAcls", 3, query)["Resources"])
+        self.compare("DescribeAcls", 3, query)
+
 
 class TwoKafkas(OneKafka):
     layout = {1: "broker,controller", 2: "broker"}
