@@ -62,6 +62,21 @@ class AdminTls(ClusterCase):
         self.assertEqual(r.returncode, 69)
         self.assertIn("certificate", r.stderr)
 
+    def test_a_drain_and_a_roll_take_the_ca_too(self):
+        endpoints = ",".join(f"https://127.0.0.1:{b.admin_port}" for b in self.cluster.brokers)
+        (config := self.dir / "without-ca.yaml").write_text(f"broker.id: 1\nadmin.endpoints: {endpoints}\n"
+                                                            f"control.socket: {self.dir}/absent.sock\n")
+        own, key = map(str, self.cluster.client_pair)
+        env = os.environ | {"STEPDOWN_SIDECAR_ADMIN_TLS_CERT_FILE": own, "STEPDOWN_SIDECAR_ADMIN_TLS_KEY_FILE": key}
+        for command in (["drain", "--status"],
+                        ["roll", "--dry-run", "--host-command", "sh -c", "--state", self.dir / "roll.json"]):
+            with self.subTest(command[0]):
+                r = self.cluster.client(*command, "--config", config, "--ca-file", self.cluster.ca.cert, env=env)
+                self.assertEqual(r.returncode, 0, r.stderr)
+                r = self.cluster.client(*command, "--config", config, env=env, timeout=180)
+                self.assertNotEqual(r.returncode, 0)
+                self.assertIn("certificate", r.stderr)
+
     def test_the_systems_cipher_policy_holds(self):
         def ask(ciphers):
             tls = ssl.create_default_context(cafile=str(self.cluster.ca.cert))
