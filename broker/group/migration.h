@@ -14,7 +14,7 @@
 
 /* Whether a KIP-848 member may join @g, a classic group with members. */
 struct refusal migration_check_upgrade(struct group *g);
-/* Requires that check. Requests that wait for the classic rebalance get REBALANCE_IN_PROGRESS. */
+/* Requires that check. Requests that wait for the classic rebalance get a retriable error. */
 void migration_upgrade(struct group *g);
 /* The JoinGroup error for a classic member that is new to @g, a KIP-848 group with members. */
 int16_t migration_check_classic_joiner(struct group *g);

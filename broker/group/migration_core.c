@@ -179,7 +179,8 @@ void migration_upgrade(struct group *g)
                 if (!s->failed && read_standing(s, m, &st))
                         grant(g, find_named(g->consumer->members, m->id),
                               st.subscription.owned_partitions.items, st.subscription.owned_partitions.n);
-                classic_drop_member(g, m, KAFKA_REBALANCE_IN_PROGRESS);
+                /* librdkafka passes a JoinGroup's REBALANCE_IN_PROGRESS to the application as an error. */
+                classic_drop_member(g, m, m->join ? KAFKA_NOT_COORDINATOR : KAFKA_REBALANCE_IN_PROGRESS);
         }
         classic_free(g);
         if (s->failed)

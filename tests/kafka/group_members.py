@@ -31,6 +31,8 @@ def consume(member, settings):
             report("resubscribed", "all")
             consumer.unsubscribe()
             subscribe()
+        elif message.error() and message.error().code() == KafkaError.REBALANCE_IN_PROGRESS:
+            report("warned", "all")  # Kafka's response to a JoinGroup that waits during the conversion
         elif message.error():
             report("failed", message.error())
         else:

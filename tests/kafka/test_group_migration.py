@@ -174,7 +174,9 @@ class Migration:
         for g in groups:
             print(f"\n{type(self).__name__} {g.name}: acked={len(writer.acked)} "
                   f"read_twice={g.counts['read'] - len(g.values)} assignments={g.counts['assigned']} "
-                  f"lost_assignments={g.counts['lost']} resubscribed={g.counts['resubscribed']}", flush=True)
+                  f"lost_assignments={g.counts['lost']} resubscribed={g.counts['resubscribed']} "
+                  f"warned={g.counts['warned']}", flush=True)
+        return groups
 
     def test_eager_members(self):
         self.there_and_back("range")
@@ -195,6 +197,9 @@ class OnStepdown(Migration, ClusterCase):
 
     def crash(self, broker):
         broker.kill(missed=True)
+
+    def there_and_back(self, assignor):
+        self.assertFalse(any(g.counts["warned"] for g in super().there_and_back(assignor)))
 
 
 class QuickKafka(StockKafka):

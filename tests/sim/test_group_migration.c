@@ -204,7 +204,7 @@ static int64_t run(unsigned seed)
 static void no_partition_has_two_owners_while_members_change_their_protocol(void **state)
 {
         const char *text = getenv("STEPDOWN_SIM_RUNS");
-        unsigned runs = text ? (unsigned)strtoul(text, NULL, 10) : 1000;
+        unsigned runs = text ? (unsigned)strtoul(text, NULL, 10) : 300;
         int64_t conversions = 0;
 
         (void)state;

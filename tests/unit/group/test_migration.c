@@ -104,7 +104,7 @@ static void an_upgrade_releases_the_requests_that_wait(void **state)
         waiting = join(r, &(struct rig_consumer){0});
         assert_error(waiting, UNANSWERED);
         beat(r, 0, 0);
-        assert_error(waiting, KAFKA_REBALANCE_IN_PROGRESS);
+        assert_error(waiting, KAFKA_NOT_COORDINATOR);
 }
 
 static void the_group_is_classic_again_after_its_last_new_member_even_across_a_move(void **state)
