@@ -15,8 +15,9 @@ import threading
 import unittest
 from pathlib import Path
 
-import cluster as c
 from confluent_kafka import Producer
+
+import cluster as c
 from downloads import kafka_jars
 from group_link import serving_coordinator
 from harness import ClusterCase
@@ -115,7 +116,7 @@ class Migration:
     librdkafka_assignors = tuple(JAVA_ASSIGNORS)
 
     def wait(self, what, groups, condition):
-        c.wait_for(what, lambda: all([condition(g.follow()) for g in groups]), 180, 0.1)
+        c.wait_for(what, lambda: all(condition(g.follow()) for g in groups), 180, 0.1)
 
     def replace(self, groups, slot, protocol):
         leaving = {g: g.members.pop(slot) for g in groups}

@@ -57,7 +57,8 @@ class OffsetFiles(ClusterCase):
         for groups in (["theirs"], ["theirs", 'with, "quotes"']):
             for group in groups:
                 self.commit(group, SAVED)
-            text = self.kafka(*(f"--group={g}" for g in groups), "--all-topics", "--to-current", "--export", "--dry-run")
+            text = self.kafka(*(f"--group={g}" for g in groups), "--all-topics", "--to-current", "--export",
+                              "--dry-run")
             self.assert_restores(groups[-1], text, self.stepdown)
 
 
