@@ -36,7 +36,8 @@ struct metric net_metrics[N_NET_METRICS] = {
                                 .help = "Times a connection used up its time slice and had to wait its turn"},
         [NET_OFFLOADED] = {.type = METRIC_T_COUNTER,
                            .name = "stepdown_net_bulk_requests_total",
-                           .help = "Requests that the bulk thread served, because they or their responses have many entries"},
+                           .help = "Requests that the bulk thread served, because they or their responses "
+                                   "have many entries"},
 };
 
 #define CLOSED_ROW(reason, text)                                                                             \
