@@ -1,25 +1,28 @@
 project('stepdown', 'c',
     version: '0.8.0',
     license: 'Apache-2.0',
-    meson_version: '>= 1.0.0',
+    meson_version: '>= 1.13',
     default_options: [
-        'c_std=gnu2x', # C23, under the name that Debian 12's Meson and GCC know too
+        'c_std=gnu23',
         'warning_level=2',
         'buildtype=debugoptimized',
         'b_ndebug=false',
     ])
 
 cc = meson.get_compiler('c')
+if cc.version().version_compare(cc.get_id() == 'clang' ? '< 22' : '< 16')
+    error('Stepdown needs GCC 16 or clang 22. To get GCC, run: export PATH=$(units/toolchain gcc):$PATH')
+endif
 
 # -Wconversion without -Wsign-conversion: the casts that the latter forces between size_t and
 # ssize_t hide the narrowing conversions that the former is here to find.
-add_project_arguments(cc.get_supported_arguments([
+add_project_arguments([
         '-Wconversion', '-Wno-sign-conversion', '-Wshadow', '-Wmissing-prototypes', '-Wstrict-prototypes',
         '-Wvla', '-Wpointer-arith', '-Wwrite-strings', '-Wimplicit-fallthrough', '-Wundef',
         '-fno-strict-aliasing', '-fno-omit-frame-pointer',
-    ]), language: 'c')
+    ], language: 'c')
 # The libraries are static, so a call within a file may be inlined.
-add_project_arguments(cc.get_supported_arguments('-fno-semantic-interposition'), language: 'c')
+add_project_arguments('-fno-semantic-interposition', language: 'c')
 add_project_arguments('-D_GNU_SOURCE', '-DSTEPDOWN_VERSION="@0@"'.format(meson.project_version()), language: 'c')
 
 if get_option('b_ndebug') != 'false'
@@ -61,10 +64,10 @@ zlib_dep = dependency('zlib')
 lz4_dep = dependency('liblz4')
 zstd_dep = dependency('libzstd')
 snappy_dep = cc.find_library('snappy', has_headers: 'snappy-c.h')
+unistring_dep = cc.find_library('unistring', has_headers: 'unistr.h')
 if with_broker
     pcre2_dep = dependency('libpcre2-8')
     cjose_dep = dependency('cjose')
-    unistring_dep = cc.find_library('unistring', has_headers: 'unicase.h')
 endif
 math_dep = cc.find_library('m', required: false)
 

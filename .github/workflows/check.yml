@@ -25,7 +25,11 @@ jobs:
       image: debian:${{ matrix.debian }}
       options: --privileged --init --shm-size=8g --volume /tmp
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git sudo
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates git sudo
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - uses: actions/checkout@v4
         with:
           path: stepdown

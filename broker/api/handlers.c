@@ -3,9 +3,7 @@
 #include "api/session.h"
 
 #define API(key, guard, operation, when, handler)                                                            \
-        {                                                                                                    \
-                KEY_##key, guard, operation, API_##when, api_handle_##handler                                \
-        }
+        {KEY_##key, guard, operation, API_##when, api_handle_##handler}
 
 const struct api_handler api_handlers[] = {
         API(PRODUCE, guard_produce, ACL_WRITE, AT_ONCE, produce),

@@ -8,8 +8,8 @@
 
 /* Kafka's numbers. Bit 0 means TLS and bit 1 SASL. */
 enum security_protocol { PROTOCOL_PLAINTEXT, PROTOCOL_SSL, PROTOCOL_SASL_PLAINTEXT, PROTOCOL_SASL_SSL };
-#define PROTOCOL_HAS_TLS(p)  (((p)&1) != 0)
-#define PROTOCOL_HAS_SASL(p) (((p)&2) != 0)
+#define PROTOCOL_HAS_TLS(p)  (((p) & 1) != 0)
+#define PROTOCOL_HAS_SASL(p) (((p) & 2) != 0)
 /* The SCRAM numbers are those of the credential APIs. */
 enum sasl_mechanism {
         SASL_PLAIN,

@@ -232,7 +232,7 @@ int reader_sync(struct mirror *m, unsigned scopes)
 static int forget_notified(struct mirror *m, enum feed_kind kind, size_t n)
 {
         cleanup_with(arena_donep) struct arena a = {0};
-        char(*texts)[64] = arena_alloc(&a, n, sizeof(*texts));
+        char (*texts)[64] = arena_alloc(&a, n, sizeof(*texts));
         const char **paths = arena_alloc(&a, n, sizeof(*paths));
         struct zk_value *values = arena_alloc(&a, n, sizeof(*values));
         int r = texts && paths && values ? 0 : -ENOMEM;

@@ -16,11 +16,10 @@
 #define REMIND_MS      60000 /* most callers retry sooner */
 
 #define DECISIONS(outcome)                                                                                   \
-        {                                                                                                    \
-                .type = METRIC_T_COUNTER, .name = "stepdown_gate_decisions_total",                           \
-                .help = "Evictions and deletions that the stand-alone gate has decided",                     \
-                .labels = "outcome=\"" outcome "\""                                                          \
-        }
+        {.type = METRIC_T_COUNTER,                                                                           \
+         .name = "stepdown_gate_decisions_total",                                                            \
+         .help = "Evictions and deletions that the stand-alone gate has decided",                            \
+         .labels = "outcome=\"" outcome "\""}
 
 static struct metric decisions[N_ADMISSION_OUTCOMES] = {
         [ADMISSION_FOREIGN] = DECISIONS("foreign"), [ADMISSION_EXEMPT] = DECISIONS("exempt"),

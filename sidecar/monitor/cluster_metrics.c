@@ -20,10 +20,7 @@ enum series {
         N_SERIES
 };
 
-#define TABLE(metric_name, text)                                                                             \
-        {                                                                                                    \
-                .type = METRIC_T_TABLE, .name = (metric_name), .help = (text)                                \
-        }
+#define TABLE(metric_name, text) {.type = METRIC_T_TABLE, .name = (metric_name), .help = (text)}
 static struct metric tables[N_SERIES] = {
         [READABLE] = TABLE("stepdown_cluster_readable", "1 if the last query of the cluster succeeded"),
         [CONTROLLER] = TABLE("stepdown_cluster_controller_available", "1 if an active controller responds"),

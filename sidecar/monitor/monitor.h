@@ -9,10 +9,7 @@
 #include "http/http_server.h"
 
 /* Rows of a route table. @handler must call monitor_serve(). */
-#define MONITOR_ROUTE(path, access, handler)                                                                 \
-        {                                                                                                    \
-                "GET", path, access, handler                                                                 \
-        }
+#define MONITOR_ROUTE(path, access, handler) {"GET", path, access, handler}
 #define MONITOR_ROUTES(handler)                                                                              \
         MONITOR_ROUTE("/", HTTP_OPEN, handler), MONITOR_ROUTE("/status.css", HTTP_OPEN, handler),            \
                 MONITOR_ROUTE("/status.js", HTTP_OPEN, handler),                                             \

@@ -26,7 +26,7 @@ HERE = Path(__file__).resolve().parent
 CLIENTS = ("java", "confluent-kafka", "aiokafka", "kafka-python", "kafkajs", "franz-go", "sarama", "kafka-go")
 OLD_CLIENTS = ("java@2.8", "java@3.2", "java@3.6", "confluent-kafka@2.3", "sarama@1.43")
 # Those of tests/clients/install that the applications need. The others build test suites, which takes minutes.
-INSTALL_STEPS = ("toolchains", "python", "kafkajs", "old-java", "old-librdkafka", "old-sarama", "go-paced")
+INSTALL_STEPS = ("python", "kafkajs", "old-java", "old-librdkafka", "old-sarama", "go-paced")
 Event = collections.namedtuple("Event", "kind at_ms text")
 
 
@@ -39,13 +39,12 @@ def launchers():
     """{client: (command, environment)}"""
     installed = downloads.directory_from(HERE.parent / "clients" / "install", *INSTALL_STEPS)
     jars = f"{downloads.kafka_jars('--4.4')}/*"
-    path = {"PATH": f"{os.environ['PATH']}:{installed}/toolchains/bin"}
     output_of("javac", "-proc:none", "-cp", jars, "-d", installed / "java", HERE / "PacedApp.java")
     python = ([sys.executable, "-B", HERE / "paced_app.py"], {"PYTHONPATH": f"{installed}/python"})
     return {
         **dict.fromkeys(("java", "java-transactional"),
                         (["java", "-cp", f"{installed}/java:{jars}", "PacedApp"], {})),
-        "kafkajs": (["node", HERE / "paced_app.js"], path | {"NODE_PATH": f"{installed}/kafkajs/node_modules"}),
+        "kafkajs": (["node", HERE / "paced_app.js"], {"NODE_PATH": f"{installed}/kafkajs/node_modules"}),
         **dict.fromkeys(("confluent-kafka", "aiokafka", "kafka-python"), python),
         **dict.fromkeys(("franz-go", "sarama", "kafka-go"), ([installed / "go-paced"], {})),
         **{f"java@{version}": (["java", "-cp", f"{installed}/java:{installed}/old-java/{version}/*", "PacedApp"], {})

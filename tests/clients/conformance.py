@@ -30,12 +30,12 @@ def confluent():
 
 def programs():
     """The consumer of each client that docs/compatibility.md lists."""
-    node = ["sh", "-c", 'PATH=$PATH:$0/toolchains/bin NODE_PATH=$0/kafkajs/node_modules exec node "$@"']
+    node = ["env", f"NODE_PATH={installed()}/kafkajs/node_modules", "node"]
     python = ["env", f"PYTHONPATH={installed()}/python", *PYTHON_CONSUMER]
     return {
         "java": java("GroupConsumer"),
         "confluent-kafka": confluent(),
-        "kafkajs": [*node, installed(), HERE / "consumer.js"],
+        "kafkajs": [*node, HERE / "consumer.js"],
         **{n: [*python, n] for n in ("kafka-python", "aiokafka")},
         **{n: [installed() / "go-consumer", n] for n in ("franz-go", "sarama", "kafka-go")},
     }

@@ -22,7 +22,7 @@ FUNCTION_WALL = 100
 CODE_DIRS = ("broker", "sidecar", "tests")
 TEXT_SUFFIXES = (".c", ".h", ".py", ".sh", ".build", ".service", ".yaml", ".yml")
 INCLUDE_ROOTS = ("broker", "sidecar", "")  # as in meson.build; "" serves tests/support
-CLANG_FORMAT_MAJOR = 14  # other versions lay out some constructs differently
+CLANG_FORMAT = "clang-format-22"  # other versions lay out some constructs differently
 
 BANNED = ("strcpy", "strcat", "sprintf", "vsprintf", "atoi", "atol", "strtok", "gets")
 
@@ -247,17 +247,6 @@ def apply_exemptions(findings, path, skipped=()):
     return left
 
 
-def find_clang_format():
-    for name in (f"clang-format-{CLANG_FORMAT_MAJOR}", "clang-format"):
-        tool = shutil.which(name)
-        if not tool:
-            continue
-        version = subprocess.run([tool, "--version"], capture_output=True, text=True, check=False).stdout
-        if f"version {CLANG_FORMAT_MAJOR}." in version:
-            return tool
-    return None
-
-
 def check_format(tool, root):
     files = [path for path in find_files(root) if path.endswith((".c", ".h"))]
     run = subprocess.run([tool, "--dry-run", "-Werror", *files], cwd=root, capture_output=True, text=True, check=False)
@@ -333,7 +322,7 @@ def findings_of(files, exemptions=""):
 
 
 def format_self_test():
-    tool = find_clang_format()
+    tool = shutil.which(CLANG_FORMAT)
     if not tool:
         return True
     with tempfile.TemporaryDirectory() as root:
@@ -378,11 +367,11 @@ def main():
     if args.self_test:
         return 0 if self_test() else 1
     findings = check_tree(args.root)
-    tool = None if args.no_format else find_clang_format()
+    tool = None if args.no_format else shutil.which(CLANG_FORMAT)
     if tool:
         findings += check_format(tool, args.root)
     elif not args.no_format:
-        print(f"lint: clang-format {CLANG_FORMAT_MAJOR} is not installed; layout not checked", file=sys.stderr)
+        print(f"lint: {CLANG_FORMAT} is not installed; layout not checked", file=sys.stderr)
     findings = apply_exemptions(findings, os.path.join(here, "exemptions.txt"), () if tool else ("format",))
     for finding in findings:
         print(finding)

@@ -20,7 +20,7 @@ sys.path.append(str(ROOT / "tests/support"))
 
 import result_cache
 
-TIDY, CLANG = "clang-tidy", "clang"
+TIDY, CLANG = "clang-tidy-22", "clang-22"
 # The analyzer walks a large graph on the heap, which is faster with huge pages.
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216"}
 

@@ -1,5 +1,6 @@
 """Bootable Debian roots with Java, which stay in the cache. Run as a program, this creates all of them."""
 
+import shutil
 import subprocess
 import tempfile
 from pathlib import Path
@@ -21,6 +22,14 @@ def root(release: int) -> Path:
                             '--aptopt=Acquire::Check-Valid-Until "false"', SUITES[release], f"{work}/root"], check=True)
             Path(work, "root").rename(path)
     return path
+
+
+def add_micromamba(path: Path) -> None:
+    """With it and this machine's CAs, a build in the root @path can download the toolchain."""
+    shutil.copy(shutil.which("micromamba") or "micromamba", path / "usr/local/bin")
+    shutil.copytree("/usr/local/share/ca-certificates", path / "usr/local/share/ca-certificates", dirs_exist_ok=True)
+    subprocess.run(["chroot", path, "update-ca-certificates"], check=True)
+    (path / "etc/pip.conf").write_text("[global]\ncert = /etc/ssl/certs/ca-certificates.crt\n")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""On a bare Debian, root or a user with sudo clones the current commit and runs the README's two commands."""
+"""On a bare Debian with micromamba, root or a sudoer clones the current commit and runs the README's two commands."""
 
 import re
 import shutil
@@ -45,7 +45,9 @@ def run_in(root: Path, user: str, script: str) -> str:
 
 
 def create_root(root: Path, release: int) -> None:
-    subprocess.run(["debootstrap", "--variant=minbase", "--include=sudo,git", roots.SUITES[release], root], check=True)
+    subprocess.run(["debootstrap", "--variant=minbase", "--include=ca-certificates,sudo,git", roots.SUITES[release],
+                    root], check=True)
+    roots.add_micromamba(root)
     shutil.copy("/etc/hosts", root / "etc")
     run_in(root, "root", ADD_USER)
 
@@ -67,7 +69,7 @@ class Debian12(unittest.TestCase):
         self.assertRegex(check, r"(?m)^[1-9]\d* passed, 0 failed$")
         self.assertEqual(re.findall(r"(?m)^skipped: .*", check), [])
         self.assertNotRegex((root / "var/lib/dpkg/status").read_text(),
-                            r"(?m)^Package: (krb5-kdc|etcd-server|clang-tidy|shellcheck|maven)")
+                            r"(?m)^Package: (krb5-kdc|etcd-server|clang-tidy-22|shellcheck|maven)")
 
 
 class Debian13(Debian12):

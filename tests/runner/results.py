@@ -61,7 +61,7 @@ def from_fuzzers(status, output):
 
 def from_meson_test(test):
     """A cmocka program counts once per test case, any other program once."""
-    program, output = test["name"].rpartition(" / ")[2], test.get("stdout", "") + test.get("stderr", "")
+    program, output = test["name"].rpartition(":")[2], test.get("stdout", "") + test.get("stderr", "")
 
     def cases(verdict):
         names = re.findall(rf"^\[ +{verdict} +\] (\w+)$", output, re.M)

@@ -162,7 +162,7 @@ def build_stages():
         stage("build-asan", "gcc with ASan and UBSan",
               build("build-asan", "-Db_sanitize=address,undefined", "-Dwerror=false", *sanitized)),
         stage("build-tsan", "clang with TSan",
-              build("build-tsan", "-Db_sanitize=thread", "-Dwerror=true", *sanitized, cc="clang")),
+              build("build-tsan", "-Db_sanitize=thread", "-Dwerror=true", *sanitized, cc="clang-22")),
         stage("build-coverage", "gcc with gcov",
               build("build-coverage", "-Db_coverage=true", "--buildtype=plain", "-Dc_args=-fprofile-update=atomic")),
         stage("build-fuzz", "the libFuzzer targets", [Job("build", [SETUP, "fuzz", "build-fuzz", "-Dwerror=true"])]),

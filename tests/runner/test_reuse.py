@@ -70,7 +70,7 @@ class Reuse:
         self.assertEqual(self.check(), "passed")
 
 
-@unittest.skipUnless(shutil.which("clang-tidy"), "clang-tidy is not installed")
+@unittest.skipUnless(shutil.which("clang-tidy-22"), "clang-tidy is not installed")
 class ClangTidy(Reuse, TreeCase):
     FAULT = "static inline int same(int x) { return x == x; }\n"
     CONFIG = "Checks: '-*,misc-redundant-expression{}'\nWarningsAsErrors: '*'\n"
@@ -111,7 +111,7 @@ class ClangTidy(Reuse, TreeCase):
         self.assertEqual(self.check(), "failed")
 
     def test_a_new_version_runs(self):
-        self.upgrade("clang-tidy")
+        self.upgrade("clang-tidy-22")
         self.assertEqual(self.check(), "failed")
 
     def test_an_unrelated_header_changes_nothing(self):

@@ -100,7 +100,7 @@ class Counting(unittest.TestCase):
     def test_meson_counts_cmocka_cases_crashes_and_skips(self):
         log = "\n".join(map(json.dumps, [
             {"name": "a", "result": "OK", "stderr": "[  PASSED  ] 7 test(s).\n"},
-            {"name": "stepdown:unit / b", "result": "FAIL", "stdout": "[  FAILED  ] x\n",
+            {"name": "unit - stepdown:b", "result": "FAIL", "stdout": "[  FAILED  ] x\n",
              "stderr": "[  PASSED  ] 2 test(s).\n[  FAILED  ] 1 test(s), listed below:\n[  FAILED  ] x\n"},
             {"name": "c", "result": "TIMEOUT"},
             {"name": "d", "result": "SKIP", "stdout": "no tool\n"},

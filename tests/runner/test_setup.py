@@ -1,6 +1,7 @@
 """tests/support/setup on a machine without apt, or with an unusual state of it."""
 
 import os
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -27,20 +28,35 @@ class WithoutApt(unittest.TestCase):
         self.assertEqual((r.returncode, r.stderr.splitlines()[1:]), (
             1, ["  the program ninja (in Debian: ninja-build)", "  the program kcat (in Debian: kcat)"]))
 
-    def test_no_package_is_named_after_a_version_of_llvm(self):
-        self.assertNotRegex((ROOT / "tests/support/setup").read_text(), r"clang[a-z-]*-\d")
+
+class WithoutMicromamba(unittest.TestCase):
+    def test_one_message_names_every_missing_tool(self):
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for folder in ("units", "bin"):
+            (root / folder).mkdir()
+        for name in ("units/toolchain", ".python-version"):
+            shutil.copy(ROOT / name, root / name)
+        for name in ("dirname", "flock", "mkdir", "sort"):
+            (root / "bin" / name).symlink_to(shutil.which(name))
+        for name, version in (("gcc", "12"), ("go", "go version go1.100.1 linux/amd64"), ("mvn", "Apache Maven 3.9.1")):
+            (root / "bin" / name).write_text(f"#!/bin/sh\necho {version}\n")
+            (root / "bin" / name).chmod(0o755)
+        r = subprocess.run([root / "units/toolchain", "gcc", "go", "maven"], capture_output=True, text=True,
+                           env={"PATH": str(root / "bin")}, check=False)
+        self.assertEqual((r.returncode, r.stdout), (69, ""))
+        self.assertRegex(r.stderr, r"\A.*PATH: Python 3\.15, GCC 16, Maven 3\.10\. .*micromamba.*\n\Z")
 
 
 class FakeApt(unittest.TestCase):
     def test_a_broken_repository_and_held_packages_are_no_obstacle(self):
         programs = Path(self.enterContext(tempfile.TemporaryDirectory()))
         for name, script in (("apt-get", '[ "$1" != update ] || exit 100; echo "$@" >&2'), ("sudo", '"$@"'),
-                             ("dpkg-query", '[ "$3" != gcc ] && echo "hi "')):
+                             ("dpkg-query", '[ "$3" != kcat ] && echo "hi "')):
             (programs / name).write_text(f"#!/bin/sh\n{script}\n")
             (programs / name).chmod(0o755)
         r = subprocess.run([ROOT / "tests/support/setup", "packages", "demo"], capture_output=True, text=True,
                            env={"PATH": f"{programs}:/usr/bin"}, check=True)
-        self.assertRegex(r.stderr, r"install .*--no-install-recommends gcc\n")
+        self.assertRegex(r.stderr, r"install .*--no-install-recommends kcat\n")
 
 
 class BuildIntoAPipe(unittest.TestCase):

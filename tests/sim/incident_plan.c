@@ -118,7 +118,7 @@ static void plan_blindness(int32_t busy)
                 if (incident.blindness == BLIND_PROXY || incident.blindness == BLIND_FIREWALL)
                         *to = UINT8_MAX;
                 else if (incident.blindness == BLIND_TO_PEERS)
-                        *to = (uint8_t) ~(1 << (observer ?: busy));
+                        *to = (uint8_t)~(1 << (observer ?: busy));
                 else if (incident.blindness == BLIND_LIMIT && incident_below(4) > 0)
                         *to = (uint8_t)(1 << busy);
         }

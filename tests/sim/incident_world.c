@@ -82,7 +82,7 @@ static void start_process(int32_t id)
         n->up = true;
         n->rejects_logins = n->unreachable = false;
         fake_for_each_partition (p, &cluster.now)
-                p->lost &= (uint8_t) ~(1 << id);
+                p->lost &= (uint8_t)~(1 << id);
         note(id, "starts");
 }
 

@@ -12,9 +12,9 @@
 
 #include "controller/model/election_core.h"
 
-#define DEMOTIONS_MAX      64
-#define DEMOTIONS_FULL     "a cluster can have at most 64 demotions; undo one first"
-#define LEAVING_CAUSE      "broker %d is leaving and counts as gone; if it stays, run stepdown demote %d --undo"
+#define DEMOTIONS_MAX  64
+#define DEMOTIONS_FULL "a cluster can have at most 64 demotions; undo one first"
+#define LEAVING_CAUSE  "broker %d is leaving and counts as gone; if it stays, run stepdown demote %d --undo"
 #define DEMOTION_TEXT_SIZE 256
 #define DEMOTION_MAX_MS    (INT64_C(365) * 86400000)
 

@@ -21,8 +21,8 @@
 #define OFFER        "forced"
 
 /* A request is one packet: the reason of a force, or a NUL byte for the status. */
-static const char *const names[N_FORCE_LISTENERS] = {
-        [FORCE_LINE_HOOK] = "hook", [FORCE_LINE_RESTART] = "restart"};
+static const char *const names[N_FORCE_LISTENERS] = {[FORCE_LINE_HOOK] = "hook",
+                                                     [FORCE_LINE_RESTART] = "restart"};
 
 struct force_line {
         int fd;

@@ -26,17 +26,21 @@ struct admin_target {
          (lists_alias) ? "the same as --bootstrap-server" : NULL,                                            \
          0,                                                                                                  \
          0},                                                                                                 \
-        {                                                                                                    \
-                "bootstrap-server", CLI_STRING, (offset), "HOST:PORT,…",                                     \
-                        "brokers, tried in order (default: $STEPDOWN_BOOTSTRAP, or this host's cluster)", 0, \
-                        0                                                                                    \
-        }
+                {"bootstrap-server",                                                                         \
+                 CLI_STRING,                                                                                 \
+                 (offset),                                                                                   \
+                 "HOST:PORT,…",                                                                              \
+                 "brokers, tried in order (default: $STEPDOWN_BOOTSTRAP, or this host's cluster)",           \
+                 0,                                                                                          \
+                 0}
 #define COMMAND_CONFIG_OPTION(offset)                                                                        \
-        {                                                                                                    \
-                "command-config", CLI_STRING, (offset), "FILE",                                              \
-                        "client.properties with TLS and SASL settings (default: $STEPDOWN_COMMAND_CONFIG)",  \
-                        0, 0                                                                                 \
-        }
+        {"command-config",                                                                                   \
+         CLI_STRING,                                                                                         \
+         (offset),                                                                                           \
+         "FILE",                                                                                             \
+         "client.properties with TLS and SASL settings (default: $STEPDOWN_COMMAND_CONFIG)",                 \
+         0,                                                                                                  \
+         0}
 
 enum target_use {
         TARGET_QUERY, /* works without the host's file or its secrets */

@@ -231,7 +231,7 @@ static int down(const struct options *o, struct dev_cluster *c)
         int r;
 
         /* A script that starts afresh also runs before there is a cluster, and after a failed first start. */
-        if (o->delete &&dev_cluster_is_vacant(o->dir)) {
+        if (o->delete && dev_cluster_is_vacant(o->dir)) {
                 printf("There is no cluster to delete in %s\n", o->dir);
                 return 0;
         }
@@ -273,7 +273,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                         return cli_usage(self, "--brokers, --port, --set and --foreground apply only to up");
                 if ((o.broker > 0) != (actions[i].run == restart))
                         return cli_usage(self, "restart requires --broker, and no other action takes it");
-                if (o.delete &&actions[i].run != down)
+                if (o.delete && actions[i].run != down)
                         return cli_usage(self, "--delete applies only to down");
                 if (actions[i].starts_processes && dev_environment_isolate(dev_image_is_inside()) < 0)
                         return CLI_FAILED;

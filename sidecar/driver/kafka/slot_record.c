@@ -177,15 +177,9 @@ struct member {
         size_t offset, size;
 };
 
-#define FIELD_OF(s, m) .key = #m, .offset = offsetof(struct s, m), .size = sizeof(((struct s *)0)->m)
-#define MEMBER(s, m, t)                                                                                      \
-        {                                                                                                    \
-                FIELD_OF(s, m), .type = (t)                                                                  \
-        }
-#define OPTIONAL(s, m, t)                                                                                    \
-        {                                                                                                    \
-                FIELD_OF(s, m), .type = (t), .optional = true                                                \
-        }
+#define FIELD_OF(s, m)    .key = #m, .offset = offsetof(struct s, m), .size = sizeof(((struct s *)0)->m)
+#define MEMBER(s, m, t)   {FIELD_OF(s, m), .type = (t)}
+#define OPTIONAL(s, m, t) {FIELD_OF(s, m), .type = (t), .optional = true}
 
 static const struct member drain_members[] = {
         MEMBER(slot_drain, id, TEXT),

@@ -52,7 +52,7 @@ class Server:
         self.membership = f"server.{number}={host}:{c.free_port()}:{c.free_port()}"
         self.process: subprocess.Popen[bytes] | None = None
 
-    def configure(self, members: list["Server"]) -> None:
+    def configure(self, members: list[Server]) -> None:
         (self.dir / "data").mkdir(parents=True, exist_ok=True)
         (self.dir / "data/myid").write_text(str(self.id))
         (self.dir / "zoo.cfg").write_text("\n".join([

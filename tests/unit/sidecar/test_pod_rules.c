@@ -158,7 +158,7 @@ static void a_scale_down_needs_proof_that_a_broker_has_no_replicas(void **state)
         assert_false(scale_broker_is_empty(&found));
 }
 
-#define CRASH          "{'terminated':{'exitCode':1,'reason':'Error','message':'a\\nerror: no disk\\nstopped\\n'}}"
+#define CRASH "{'terminated':{'exitCode':1,'reason':'Error','message':'a\\nerror: no disk\\nstopped\\n'}}"
 #define WITH_BROKER(s) "{'metadata':{" NAME "},'status':{'containerStatuses':[{'name':'broker'," s "}]}}"
 
 static void a_crashing_container_reports_its_own_error(void **state)
