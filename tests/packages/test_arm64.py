@@ -13,7 +13,11 @@ from host_cluster import run
 from stock_kafka import StockKafkaCase
 
 TIER = "monthly"
-ENVIRONMENT = "cd /src; export PATH=/usr/lib/ccache:$PATH CCACHE_NOHASHDIR=1 DEB_BUILD_OPTIONS='noopt parallel=1'\n"
+ENVIRONMENT = """
+cd /src
+export PATH=/usr/lib/ccache:/src/build/venv/bin:$PATH CCACHE_NOHASHDIR=1
+export DEB_BUILD_OPTIONS='noopt parallel=1'
+"""
 BUILD = """
 dpkg --add-architecture arm64
 apt-get update
@@ -50,6 +54,7 @@ def built() -> Path:
     """A root with the arm64 libraries, and the packages' files in /unpacked."""
     root = Path(unittest.enterModuleContext(tempfile.TemporaryDirectory(prefix="stepdown-root-"))) / "root"
     run("cp", "-a", roots.root(12), root)
+    roots.add_micromamba(root)
     shutil.copytree(c.ROOT, root / "src", ignore=lambda directory, names: [
         name for name in names if Path(directory) == c.ROOT and name.startswith(("build", "."))])
     in_root(root, BUILD)

@@ -27,6 +27,7 @@ class Debian13(unittest.TestCase):
     def test_the_packages_build_and_install(self) -> None:
         root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="stepdown-root-"))) / "root"
         run("cp", "-a", roots.root(13), root)
+        roots.add_micromamba(root)
         shutil.copytree(c.ROOT, root / "src", ignore=lambda directory, names: [
             name for name in names if Path(directory) == c.ROOT and name.startswith(("build", "."))])
         print(run("systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--as-pid2", "--console=pipe",
