@@ -1,6 +1,7 @@
 /* Bump allocation out of a chain of chunks; only the newest chunk is filled. */
 #include "base/arena.h"
 
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -60,7 +61,7 @@ void *arena_alloc(struct arena *a, size_t n, size_t size)
         size_t bytes;
         void *p;
 
-        if (__builtin_mul_overflow(n, size, &bytes) || bytes > SIZE_MAX / 2)
+        if (ckd_mul(&bytes, n, size) || bytes > SIZE_MAX / 2)
                 return NULL;
         /* An empty array still gets an address of its own: NULL means failure and nothing else. */
         bytes = (MAX(bytes, (size_t)1) + ALIGNMENT - 1) & ~(size_t)(ALIGNMENT - 1);

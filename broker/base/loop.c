@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <pthread.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -140,7 +141,7 @@ static int64_t saturated_add(int64_t a, int64_t b)
 {
         int64_t sum;
 
-        return __builtin_add_overflow(a, b, &sum) ? INT64_MAX : sum;
+        return ckd_add(&sum, a, b) ? INT64_MAX : sum;
 }
 
 void loop_timer_arm(struct loop_timer *t, int64_t delay_ms, int64_t period_ms)
@@ -229,7 +230,7 @@ static void timer_fire(struct loop *l, struct loop_timer *t)
                 arm_lazily(t, idle ? t->idle_ms : t->period_ms, t->period_ms, t->idle_ms);
         } else if (t->period_ms > 0) {
                 /* A late loop skips the beats it missed: catching up would only make it later. */
-                if (__builtin_add_overflow(t->due_ms, t->period_ms, &next_ms) || next_ms <= l->now_ms)
+                if (ckd_add(&next_ms, t->due_ms, t->period_ms) || next_ms <= l->now_ms)
                         next_ms = saturated_add(l->now_ms, t->period_ms);
                 timer_arm_at(t, next_ms, t->period_ms);
         }

@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -94,7 +95,7 @@ int parse_duration_ms(const char *s, int64_t bare_unit_ms, int64_t *ret)
                         unit_ms = units[i].ms;
         if (unit_ms == 0)
                 return -EINVAL;
-        if (r < 0 || __builtin_mul_overflow(v, unit_ms, &ms))
+        if (r < 0 || ckd_mul(&ms, v, unit_ms))
                 return -ERANGE;
         *ret = ms;
         return 0;

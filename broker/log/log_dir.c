@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdckdint.h>
 #include <string.h>
 
 #include "log/segment.h"
@@ -69,8 +70,7 @@ static enum file_kind file_kind(const char *name, int64_t *ret_offset)
         for (size_t i = 0; i < OFFSET_DIGITS; i++) {
                 if (name[i] < '0' || name[i] > '9')
                         return FILE_OTHER;
-                if (__builtin_mul_overflow(offset, 10, &offset) ||
-                    __builtin_add_overflow(offset, name[i] - '0', &offset))
+                if (ckd_mul(&offset, offset, 10) || ckd_add(&offset, offset, name[i] - '0'))
                         return FILE_OTHER;
         }
         *ret_offset = offset;

@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdckdint.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -69,7 +70,7 @@ static int read_index_tail(const struct partition_log *l, const struct segment *
                 return -errno;
         ret->file_bytes = st.st_size;
         if (!(entry[0] | entry[1] | entry[2]) ||
-            __builtin_add_overflow(s->base_offset, be32toh(entry[by_time ? 2 : 0]), &ret->offset))
+            ckd_add(&ret->offset, s->base_offset, be32toh(entry[by_time ? 2 : 0])))
                 ret->offset = -1;
         return 0;
 }

@@ -1,6 +1,7 @@
 #include "log/produced_core.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 
 #include "log/compress.h"
 #include "log/decompress.h"
@@ -9,14 +10,14 @@ static int64_t minus_bounded(int64_t a, int64_t b)
 {
         int64_t sum;
 
-        return __builtin_sub_overflow(a, b, &sum) ? INT64_MIN : sum;
+        return ckd_sub(&sum, a, b) ? INT64_MIN : sum;
 }
 
 static int64_t plus_bounded(int64_t a, int64_t b)
 {
         int64_t sum;
 
-        return __builtin_add_overflow(a, b, &sum) ? INT64_MAX : sum;
+        return ckd_add(&sum, a, b) ? INT64_MAX : sum;
 }
 
 static struct record_rules record_rules_of(const struct produced_rules *rules)

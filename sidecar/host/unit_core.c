@@ -1,12 +1,12 @@
 #include "host/unit_core.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "base/json_get.h"
 #include "base/parse.h"
-#include "base/text.h"
 
 #define BLANKS " \t"
 
@@ -92,7 +92,6 @@ int unit_file_values(const char *text, const char *key, json_t *values)
         bool in_service = false;
         int r = 0;
 
-        text += text_bom_length(text, SIZE_MAX);
         while (*text && r == 0 && (r = read_line(&text, &joined)) == 0) {
                 const char *line = buf_cstr(&joined);
 
@@ -282,7 +281,7 @@ int unit_parse_span(const char *text, int64_t *ret_ms)
                 t[strcspn(t, ".")] = '\0'; /* "1.500s" */
                 if (parse_duration_ms(t, 1000, &ms) < 0)
                         return -EINVAL;
-                if (__builtin_add_overflow(sum, ms, &sum))
+                if (ckd_add(&sum, sum, ms))
                         return -ERANGE;
         }
         if (sum == 0)

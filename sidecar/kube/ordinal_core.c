@@ -1,12 +1,14 @@
 #include "kube/ordinal_core.h"
 
+#include <stdckdint.h>
+
 #include "base/text.h"
 
 enum admission_action ordinal_begin(struct admission *a)
 {
         int32_t ordinal = gate_broker(&a->review, a->policy.statefulset);
 
-        a->verdict.allow = ordinal < 0 || __builtin_add_overflow(ordinal, a->policy.id_offset, &a->node);
+        a->verdict.allow = ordinal < 0 || ckd_add(&a->node, ordinal, a->policy.id_offset);
         if (a->verdict.allow) {
                 a->outcome = ADMISSION_FOREIGN;
                 return ADMISSION_ANSWER;
