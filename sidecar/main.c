@@ -1,5 +1,6 @@
 /* stepdown-sidecar: options, configuration, and the daemon. */
 #include <errno.h>
+#include <getopt.h>
 #include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
@@ -19,7 +20,6 @@
 #include "sidecar.h"
 
 #define OVERRIDES_MAX 64
-#define HELP_COLUMN   26
 
 struct options {
         const char *config;
@@ -30,89 +30,69 @@ struct options {
         size_t n_overrides;
 };
 
-struct option_row {
-        const char *name, *arg, *help;
-        int (*set)(struct options *o, const char *value);
-        size_t flag; /* without an argument: the offset of the bool that it sets */
-};
-
-static int set_config(struct options *o, const char *value)
-{
-        o->config = value;
-        o->config_given = true;
-        return 0;
-}
-
-static int set_override(struct options *o, const char *value)
-{
-        if (o->n_overrides == OVERRIDES_MAX)
-                return -E2BIG;
-        o->overrides[o->n_overrides++] = value;
-        return 0;
-}
-
-static int set_verify(struct options *o, const char *value)
-{
-        o->verify_limit = value;
-        return 0;
-}
-
-static const struct option_row option_rows[] = {
-        {"--config", "FILE", "configuration file (default " SIDECAR_CONFIG_DEFAULT ")", set_config, 0},
-        {"--set", "KEY=VALUE", "override one key; may be repeated", set_override, 0},
-        {"--check-config", NULL, "check the configuration and exit", NULL, offsetof(struct options, check)},
-        {"--verify-gate", "LIMIT", "test the stand-alone gate's configuration until it works, and exit",
-         set_verify, 0},
-        {"--help", NULL, "print this help and every configuration key", NULL, offsetof(struct options, help)},
-        {"--help-config", NULL, "list every key with its default", NULL,
-         offsetof(struct options, help_config)},
-        {"--version", NULL, "print the version", NULL, offsetof(struct options, version)},
-};
-
 static int usage_error(const char *what, const char *argument)
 {
         (void)fprintf(stderr, "stepdown-sidecar: %s '%s'; see stepdown-sidecar --help\n", what, argument);
         return -EINVAL;
 }
 
-static int parse_option(struct options *o, int argc, char **argv, int *at)
+static int parse_options(int argc, char **argv, struct options *o)
 {
-        const char *arg = argv[*at];
-        size_t name_len = strcspn(arg, "=");
-        const char *value = arg[name_len] == '=' ? arg + name_len + 1 : NULL;
+        static const struct option known[] = {
+                {"config", required_argument, nullptr, 'c'}, {"set", required_argument, nullptr, 's'},
+                {"check-config", no_argument, nullptr, 'k'}, {"verify-gate", required_argument, nullptr, 'g'},
+                {"help", no_argument, nullptr, 'h'},         {"help-config", no_argument, nullptr, 'H'},
+                {"version", no_argument, nullptr, 'v'},      {},
+        };
 
-        for (size_t i = 0; i < ARRAY_SIZE(option_rows); i++) {
-                const struct option_row *row = &option_rows[i];
-
-                if (strlen(row->name) != name_len || strncmp(row->name, arg, name_len) != 0)
-                        continue;
-                if (!row->arg && value)
-                        return usage_error("this option takes no value:", arg);
-                if (!row->arg) {
-                        *(bool *)((char *)o + row->flag) = true;
-                        return 0;
+        for (int option; (option = getopt_long(argc, argv, "", known, nullptr)) != -1;) {
+                switch (option) {
+                case 'c':
+                        o->config = optarg;
+                        o->config_given = true;
+                        break;
+                case 's':
+                        if (o->n_overrides == OVERRIDES_MAX)
+                                return usage_error("too many uses of", "--set");
+                        o->overrides[o->n_overrides++] = optarg;
+                        break;
+                case 'k':
+                        o->check = true;
+                        break;
+                case 'g':
+                        o->verify_limit = optarg;
+                        break;
+                case 'h':
+                        o->help = true;
+                        break;
+                case 'H':
+                        o->help_config = true;
+                        break;
+                case 'v':
+                        o->version = true;
+                        break;
+                default: /* getopt_long() has printed the problem */
+                        (void)fputs("See stepdown-sidecar --help.\n", stderr);
+                        return -EINVAL;
                 }
-                if (!value && *at + 1 < argc)
-                        value = argv[++*at];
-                if (!value)
-                        return usage_error("missing value for", arg);
-                return row->set(o, value) < 0 ? usage_error("too many uses of", arg) : 0;
         }
-        return usage_error("unknown argument", arg);
+        return optind < argc ? usage_error("unknown argument", argv[optind]) : 0;
 }
 
 static void print_help(void)
 {
         printf("usage: stepdown-sidecar [OPTIONS]\n\n"
                "Makes a broker's stop wait until it is safe, for a graceful shutdown.\n\n"
-               "options:\n");
-        for (size_t i = 0; i < ARRAY_SIZE(option_rows); i++) {
-                const struct option_row *row = &option_rows[i];
-                int used = printf("  %s%s%s", row->name, row->arg ? " " : "", row->arg ? row->arg : "");
-
-                printf("%*s%s\n", MAX(HELP_COLUMN - used, 2), "", row->help);
-        }
-        printf("\nconfiguration keys (YAML; environment " SIDECAR_ENV_PREFIX "KEY):\n\n");
+               "options:\n"
+               "  --config FILE           configuration file (default " SIDECAR_CONFIG_DEFAULT ")\n"
+               "  --set KEY=VALUE         override one key; may be repeated\n"
+               "  --check-config          check the configuration and exit\n"
+               "  --verify-gate LIMIT     test the stand-alone gate's configuration until it works, and "
+               "exit\n"
+               "  --help                  print this help and every configuration key\n"
+               "  --help-config           list every key with its default\n"
+               "  --version               print the version\n"
+               "\nconfiguration keys (YAML; environment " SIDECAR_ENV_PREFIX "KEY):\n\n");
         config_print_help(sidecar_config_rows, sidecar_config_n_rows);
 }
 
@@ -178,9 +158,8 @@ int main(int argc, char **argv)
         /* By default the threshold rises, and each thread's heap would keep the size of its largest view. */
         (void)mallopt(M_MMAP_THRESHOLD, 128 * 1024);
         no_memory_guard_json();
-        for (int i = 1; i < argc; i++)
-                if (parse_option(&o, argc, argv, &i) < 0)
-                        return 64;
+        if (parse_options(argc, argv, &o) < 0)
+                return 64;
         if (o.help || o.help_config || o.version) {
                 if (o.help)
                         print_help();
