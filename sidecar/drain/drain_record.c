@@ -17,6 +17,7 @@
 #include "base/systemd_jobs.h"
 #include "host/unit.h"
 #include "host/unit_core.h"
+#include "io/timestamp.h"
 
 #define PROGRESS_MS  5000
 #define START_MS     300000 /* Kafka can recover its logs for minutes before it rejects a setting */
@@ -269,7 +270,7 @@ int64_t drain_record_unprotected_ms(const char *path)
         int64_t ended_ms;
 
         if (!json_is_string(json_object_get(o, "unprotected")) ||
-            parse_time_utc(json_get_text(o, "ended_at"), &ended_ms) < 0)
+            parse_timestamp(json_get_text(o, "ended_at"), &ended_ms) < 0)
                 return 0;
         return ended_ms;
 }

@@ -9,6 +9,7 @@
 
 #include "base/json_get.h"
 #include "base/text.h"
+#include "io/timestamp.h"
 #include "stop/own_exit_core.h"
 
 void format_time_utc(int64_t real_ms, char out[32])
@@ -20,18 +21,6 @@ void format_time_utc(int64_t real_ms, char out[32])
         (void)gmtime_r(&s, &tm);
         (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &tm);
         (void)snprintf(out, 32, "%s.%03dZ", text, (int)(real_ms % 1000));
-}
-
-int parse_time_utc(const char *text, int64_t *ret_ms)
-{
-        struct tm tm = {0};
-        const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
-        int ms = 0;
-
-        if (!rest || sscanf(rest, ".%3dZ", &ms) != 1 || ms < 0)
-                return -EBADMSG;
-        *ret_ms = (int64_t)timegm(&tm) * 1000 + ms;
-        return 0;
 }
 
 void drain_status_add_exit(struct stop_status *s, const struct stop_machine *d, const char *failure,
@@ -173,7 +162,7 @@ static int read_time(const json_t *o, const char *key, int64_t *ret)
         const json_t *v = json_object_get(o, key);
 
         if (json_is_string(v))
-                return parse_time_utc(json_string_value(v), ret);
+                return parse_timestamp(json_string_value(v), ret) < 0 ? -EBADMSG : 0;
         *ret = 0;
         return json_is_null(v) ? 0 : -EBADMSG;
 }

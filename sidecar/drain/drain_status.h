@@ -104,4 +104,3 @@ struct stop_outcome drain_status_outcome(const struct stop_status *s);
 const char *drain_status_unprotected(const struct stop_status *s);
 /* "2026-11-29T23:06:10.614Z" */
 void format_time_utc(int64_t real_ms, char out[32]);
-int parse_time_utc(const char *text, int64_t *ret_ms) must_check; /* the reverse; -EBADMSG */
