@@ -4,8 +4,6 @@
 #include <sasl/sasl.h>
 #include <sasl/saslplug.h>
 
-#include "base/properties.h"
-
 #define NAME                      "stepdown"
 #define CALLBACK(id, fn, context) ((sasl_callback_t){(id), (int (*)(void))(void (*)(void))(fn), (context)})
 
@@ -60,24 +58,20 @@ static int init_plugin(const sasl_utils_t *utils, int max_version, int *ret_vers
 
 static bool is_password(const char *expected, const char *password, unsigned len)
 {
-        return expected && len > 0 && strlen(expected) == len && gnutls_memcmp(expected, password, len) == 0;
+        return len > 0 && strlen(expected) == len && gnutls_memcmp(expected, password, len) == 0;
 }
 
 static int check_plain(sasl_conn_t *conn, void *context, const char *user, const char *password, unsigned len,
                        struct propctx *properties)
 {
         struct sasl_exchange *x = context;
-        cleanup_with(freep) char *as_java = NULL;
         char expected[JAAS_WORD_SIZE];
 
         (void)conn, (void)properties;
         if (!take_user(x, user, strlen(user)) ||
             jaas_option(x->users.plain_jaas, "user_", user, expected) <= 0)
                 return SASL_BADAUTH;
-        /* This is what Kafka would expect, and what a Java client sends from a file with the same bytes. */
-        as_java = properties_from_latin1(expected);
-        return is_password(expected, password, len) || is_password(as_java, password, len) ? SASL_OK
-                                                                                           : SASL_BADAUTH;
+        return is_password(expected, password, len) ? SASL_OK : SASL_BADAUTH;
 }
 
 /* Cyrus SASL 2.1.28 leaks its copy of a name that exceeds its buffer, so such a name must not reach it. */

@@ -306,7 +306,8 @@ static int read_document(struct loader *l, struct yaml_reader *y)
         if (y->event.type == YAML_SCALAR_EVENT && *scalar_text(y) == '\0')
                 return 0;
         if (y->event.type != YAML_MAPPING_START_EVENT)
-                return loader_fail(l, "%s: no settings; " LINE_FORM, y->origin);
+                return loader_fail(l, "%s: no settings; " LINE_FORM "%s", y->origin,
+                                   l->dialect ? ", or name the file *.properties for Kafka's format" : "");
         for (;;) {
                 r = next_event(l, y);
                 if (r < 0)
@@ -349,15 +350,12 @@ static int read_path(struct loader *l)
         if (!yaml_parser_initialize(&y.parser))
                 return -ENOMEM;
         buf_init(&y.text, 0);
-        r = fs_read_file(l->path, FILE_MAX_BYTES, &y.text);
+        l->properties = l->dialect && fnmatch("*.properties", l->path, FNM_CASEFOLD) == 0;
+        r = fs_read_text(l->path, FILE_MAX_BYTES, &y.text);
         if (r < 0) {
-                (void)loader_fail(l, "%s: cannot be read: %s", l->path, strerrordesc_np(-r));
-                return r;
+                (void)loader_fail(l, "%s: cannot be read: %s", l->path, fs_text_error(r));
+                return r == -EILSEQ ? -EINVAL : r;
         }
-        if (!buf_cstr(&y.text)) /* an empty file has no bytes to point to */
-                return -ENOMEM;
-        l->properties = l->dialect && strlen((char *)y.text.data) == y.text.len &&
-                        config_is_properties(l->path, (char *)y.text.data);
         if (l->properties)
                 return config_read_properties(l, (char *)y.text.data);
         yaml_parser_set_input_string(&y.parser, y.text.data, y.text.len);
@@ -544,8 +542,8 @@ static const struct {
 static int missing(struct loader *l, const struct config_row *row)
 {
         cleanup_with(freep) char *env = l->env_prefix ? config_variable_name(l->env_prefix, row->key) : NULL;
-        bool properties =
-                l->properties || (l->dialect && l->path && fnmatch("*.properties", l->path, 0) == 0);
+        bool properties = l->properties ||
+                          (l->dialect && l->path && fnmatch("*.properties", l->path, FNM_CASEFOLD) == 0);
 
         return loader_fail(l, "%s: required key '%s' is missing (%s); add '%s%s…'%s%s",
                            l->path ? l->path : "configuration", row->key,

@@ -28,6 +28,5 @@ int loader_fail(struct loader *l, const char *fmt, ...) printf_like(2, 3);
 int loader_take(struct loader *l, const char *origin, size_t line, const char *key, const char *text)
         must_check;
 
-bool config_is_properties(const char *path, const char *text);
 /* Changes @text. */
 int config_read_properties(struct loader *l, char *text) must_check;

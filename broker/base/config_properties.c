@@ -1,6 +1,5 @@
 /* A Java properties file as a configuration source. */
 #include <errno.h>
-#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -10,30 +9,6 @@
 
 #define MAX_SETTINGS  2000
 #define KEY_MAX_BYTES 255
-
-static bool assigns(const char *line)
-{
-        line += strcspn(line, "=: \t\r\n");
-        return line[strspn(line, " \t")] == '=';
-}
-
-/* The two formats have different defaults, so one mistyped line must not turn YAML into properties. */
-bool config_is_properties(const char *path, const char *text)
-{
-        bool named = fnmatch("*.properties", path, 0) == 0;
-
-        if (fnmatch("*.yaml", path, 0) == 0 || fnmatch("*.yml", path, 0) == 0)
-                return false;
-        text += text_bom_length(text, SIZE_MAX);
-        for (; *text; text += strcspn(text, "\r\n")) {
-                text += strspn(text, " \t\r\n");
-                if (*text == '#' || *text == '!')
-                        continue;
-                if (assigns(text) || !named)
-                        return assigns(text);
-        }
-        return false;
-}
 
 /* Lines are counted in a copy, because parsing in place overwrites line ends. */
 int config_read_properties(struct loader *l, char *text)
@@ -56,6 +31,10 @@ int config_read_properties(struct loader *l, char *text)
                                 (original[counted] == '\r' && original[counted + 1] != '\n');
                 if (r < 0)
                         return loader_fail(l, "%s:%zu: malformed \\u escape; write a backslash as \\\\",
+                                           l->path, line);
+                if (!text_is_utf8(key) || !text_is_utf8(value))
+                        return loader_fail(l,
+                                           "%s:%zu: not UTF-8; write other characters than ASCII as \\uXXXX",
                                            l->path, line);
                 if (n == MAX_SETTINGS || strlen(key) > KEY_MAX_BYTES)
                         return loader_fail(l, "%s:%zu: the limits are %d settings and %d bytes per key",

@@ -2,6 +2,7 @@
  * directory after it (else the rename itself may be lost, although the caller was told that it happened). */
 #include "base/fs.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -157,6 +158,29 @@ int fs_read_file(const char *path, size_t max_bytes, struct buf *out)
                 if (r < 0)
                         return r;
         }
+}
+
+int fs_read_text(const char *path, size_t max_bytes, struct buf *out)
+{
+        static constexpr uint8_t mark[] = {0xef, 0xbb, 0xbf};
+        int r;
+
+        assert(out->len == 0);
+        r = fs_read_file(path, max_bytes, out);
+        if (r < 0)
+                return r;
+        if (out->len >= sizeof(mark) && memcmp(out->data, mark, sizeof(mark)) == 0) {
+                out->len -= sizeof(mark);
+                memmove(out->data, out->data + sizeof(mark), out->len);
+        }
+        if (!buf_cstr(out))
+                return -ENOMEM;
+        return strlen((const char *)out->data) == out->len ? 0 : -EILSEQ;
+}
+
+const char *fs_text_error(int r)
+{
+        return r == -EILSEQ ? "it is not a text file; save it as UTF-8" : strerrordesc_np(-r);
 }
 
 static int make_dir(const char *path, unsigned mode)

@@ -3,6 +3,6 @@ base_lib = static_library('base', files(
         'process.c', 'stop_intent.c', 'systemd_jobs.c', 'text.c',
         'no_memory.c', 'portable.c', 'process_watch.c', 'thread.c', 'config_environment.c',
     ), c_args: '-DSTEPDOWN_PORTABLE=@0@'.format(get_option('portable').to_int()),
-    include_directories: inc, dependencies: [threads_dep, yaml_dep, json_dep, systemd_dep])
+    include_directories: inc, dependencies: [threads_dep, yaml_dep, json_dep, systemd_dep, unistring_dep])
 base_dep = declare_dependency(link_with: base_lib, include_directories: inc,
-    dependencies: [threads_dep, yaml_dep, json_dep, systemd_dep])
+    dependencies: [threads_dep, yaml_dep, json_dep, systemd_dep, unistring_dep])

@@ -4,9 +4,9 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistr.h>
 
 #include "base/parse.h"
-#include "base/text.h"
 
 #define BLANKS " \t\f"
 
@@ -60,7 +60,6 @@ int properties_next(char **text, char **ret_key, char **ret_value)
 {
         int stop;
 
-        *text += text_bom_length(*text, SIZE_MAX);
         for (*text += strspn(*text, BLANKS "\r\n"); **text == '#' || **text == '!';
              *text += strspn(*text, BLANKS "\r\n"))
                 *text += strcspn(*text, "\r\n");
@@ -115,10 +114,7 @@ char *properties_from_latin1(const char *text)
 {
         char *converted = calloc(strlen(text) + 1, 2), *to = converted;
 
-        for (const uint8_t *c = (const uint8_t *)text; to && *c; c++) {
-                if (*c >= 0x80)
-                        *to++ = (char)(0xc0 | *c >> 6);
-                *to++ = (char)(*c >= 0x80 ? 0x80 | (*c & 0x3f) : *c);
-        }
+        for (const uint8_t *c = (const uint8_t *)text; to && *c; c++)
+                to += u8_uctomb((uint8_t *)to, *c, 2);
         return converted;
 }

@@ -14,6 +14,7 @@
 
 #define SD_JOURNAL_SUPPRESS_LOCATION
 #include <systemd/sd-journal.h>
+#include <unistr.h>
 
 #include "base/buf.h"
 #include "base/clock.h"
@@ -102,31 +103,6 @@ static const char *field_text(const struct slog_field *f, char scratch[24])
         return scratch;
 }
 
-/* Length of the valid UTF-8 sequence at @s (no surrogates, nothing overlong), or 0. */
-static size_t utf8_length(const unsigned char *s)
-{
-        static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-        size_t n = s[0] < 0x80   ? 1
-                   : s[0] < 0xc0 ? 0
-                   : s[0] < 0xe0 ? 2
-                   : s[0] < 0xf0 ? 3
-                   : s[0] < 0xf8 ? 4
-                                 : 0;
-        uint32_t c;
-
-        if (n < 2)
-                return n;
-        c = s[0] & (0x7fu >> n);
-        for (size_t i = 1; i < n; i++) {
-                if ((s[i] & 0xc0) != 0x80) /* a NUL ends here, too */
-                        return 0;
-                c = (c << 6) | (s[i] & 0x3fu);
-        }
-        if (c < least[n] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff))
-                return 0;
-        return n;
-}
-
 static int json_escape(struct buf *b, unsigned char c)
 {
         static const char shorts[][2] = {{'"', '"'}, {'\\', '\\'}, {'\n', 'n'}, {'\r', 'r'}, {'\t', 't'}};
@@ -146,15 +122,15 @@ static int json_string(struct buf *b, const char *s)
         r = buf_append(b, "\"", 1);
         while (r == 0 && *s) {
                 unsigned char c = (unsigned char)*s;
-                size_t n = utf8_length((const unsigned char *)s);
+                int n = u8_strmblen((const uint8_t *)s);
 
-                if (n == 0)
+                if (n < 0)
                         r = buf_append_str(b, "\\ufffd");
                 else if (c < 0x20 || c == '"' || c == '\\' || c == 0x7f)
                         r = json_escape(b, c);
                 else
                         r = buf_append(b, s, n);
-                s += MAX(n, (size_t)1);
+                s += MAX(n, 1);
         }
         return r < 0 ? r : buf_append(b, "\"", 1);
 }

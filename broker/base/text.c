@@ -1,23 +1,21 @@
 #include "base/text.h"
 
-#include <jansson.h>
 #include <string.h>
+#include <unistr.h>
 
 #include "base/util.h"
 
 #define WRAP_COLUMNS 80
 
-static bool is_utf8(const char *text)
+bool text_is_utf8(const char *text)
 {
-        cleanup_with(json_decrefp) json_t *o = json_string(text); /* refuses anything else */
-
-        return o != NULL;
+        return !u8_check((const uint8_t *)text, strlen(text));
 }
 
 void text_copy(char *out, size_t size, const char *text)
 {
         size_t len = strnlen(text, size);
-        bool utf8 = is_utf8(text);
+        bool utf8 = text_is_utf8(text);
 
         if (len == size)
                 for (len--; len > 0 && utf8 && ((unsigned char)text[len] & 0xc0) == 0x80;)
@@ -45,11 +43,6 @@ void text_print_lines(FILE *to, const char *indent, const char *text)
                         text_copy(line, len + 1, line);
                 (void)fprintf(to, "%s%s\n", len > 0 ? indent : "", line ?: "out of memory");
         }
-}
-
-size_t text_bom_length(const char *text, size_t len)
-{
-        return len >= 3 && strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
 }
 
 int text_columns(const char *text, size_t len)

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+bool text_is_utf8(const char *text);
+
 /* Copy as much of @text as fits @size bytes without cutting a character. What is not UTF-8 becomes '?',
  * control characters become spaces. */
 void text_copy(char *out, size_t size, const char *text);
@@ -14,7 +16,3 @@ int text_columns(const char *text, size_t len);
 /* Prints the words of the trusted @text in lines of at most 80 columns, and a newline. The cursor is at
  * @column, and further lines start at @indent. A word that is too long gets a line of its own. */
 void text_print_wrapped(FILE *to, int column, int indent, const char *text);
-
-/* The length of the UTF-8 byte order mark that starts @text, or 0. Reads at most @len bytes, and none past a
- * NUL. */
-size_t text_bom_length(const char *text, size_t len);

@@ -207,7 +207,7 @@ static int read_jaas_file(struct reader *r, struct reason *why)
         char *text;
 
         path = without_file_scheme(path + (*path == '=')); /* Java allows -DNAME==URL */
-        if (property_file_read(r->file, path, &text, why) < 0)
+        if (r->file->read(path, r->file->arena, &text, why) < 0)
                 return -EINVAL;
         for (const char *rest = sections; found == 0 && list_next_item(&rest, ',', &section);)
                 found = jaas_find_entry(text, section, module, &entry);

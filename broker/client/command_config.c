@@ -39,88 +39,52 @@ static bool is_regular(const char *path)
 
 static void refresh(void);
 
-/* One way to decode the files. */
-struct reading {
-        struct arena strings;
-        struct client_settings settings;
-        bool valid, ambiguous;
-        struct reason why;
-};
-
-static void reading_done(struct reading *r)
+static int read_settings(const char *path, struct arena *strings, struct client_settings *ret,
+                         struct reason *why)
 {
-        arena_done(&r->strings);
+        struct property_file file = {.arena = strings, .read = property_read_text};
+
+        return client_settings_read(&file, path, getenv("KAFKA_OPTS"), ret, why);
 }
 
-static void read_files(const char *path, bool as_java, struct reading *r)
-{
-        struct property_file file = {.arena = &r->strings, .read = property_read_text, .as_java = as_java};
-
-        r->valid = client_settings_read(&file, path, getenv("KAFKA_OPTS"), &r->settings, &r->why) == 0;
-        r->ambiguous = file.ambiguous;
-}
-
-/* The identity takes over the strings of @r. */
-static int make_identity(struct reading *r, struct identity **ret)
+/* The identity takes over @strings, which @s points into. */
+static int make_identity(const struct client_settings *s, struct arena *strings, struct identity **ret,
+                         struct reason *why)
 {
         cleanup_with(identity_unrefp) struct identity *id = NULL;
-        const struct client_settings *s = &r->settings;
 
-        if (identity_new(&s->security, &id, &r->why) < 0 ||
-            (PROTOCOL_HAS_SASL(id->protocol) && make_sasl(s, &id->sasl, &r->why) < 0))
+        reason_format(why, "out of memory");
+        if (identity_new(&s->security, &id, why) < 0 ||
+            (PROTOCOL_HAS_SASL(id->protocol) && make_sasl(s, &id->sasl, why) < 0))
                 return -EINVAL;
-        id->strings = r->strings;
-        r->strings = (struct arena){0};
+        id->strings = *strings;
+        *strings = (struct arena){};
         *ret = TAKE_PTR(id);
         return 0;
 }
 
-static int add_identity(struct reading *r, const char *path, const struct identity *previous,
-                        struct identities *list)
+/* With @previous, an unchanged file installs nothing. */
+static int load(const char *path, const struct identity *previous, struct reason *why)
 {
+        cleanup_with(arena_donep) struct arena strings = {};
         cleanup_with(identity_unrefp) struct identity *id = NULL;
-        const struct client_settings *s = &r->settings;
+        struct client_settings s;
 
-        if (!r->valid)
+        if (read_settings(path, &strings, &s, why) < 0)
                 return -EINVAL;
+        if (previous && memcmp(s.digest, loaded.digest, sizeof(loaded.digest)) == 0)
+                return 0;
         /* The Kerberos library takes another configuration file only from the environment. */
-        if (!previous && list->n == 0 && is_set(s->krb5_conf)) {
-                if (setenv("KRB5_CONFIG", s->krb5_conf, 1) < 0)
-                        return reason_set(&r->why, "out of memory");
-        }
-        if (make_identity(r, &id) < 0)
+        if (!previous && is_set(s.krb5_conf) && setenv("KRB5_CONFIG", s.krb5_conf, 1) < 0)
+                return reason_set(why, "out of memory");
+        if (make_identity(&s, &strings, &id, why) < 0)
                 return -EINVAL;
         /* A file that is being rewritten is empty for a moment, and must not switch TLS or SASL off. */
         if (previous && id->protocol != previous->protocol)
-                return reason_set(&r->why, "security.protocol in %s changed, which needs a restart", path);
+                return reason_set(why, "security.protocol in %s changed, which needs a restart", path);
         id->refresh = refresh;
-        list->items[list->n++] = TAKE_PTR(id);
-        return 0;
-}
-
-/* With @previous, an unchanged file installs nothing. A password with an accent means one thing to librdkafka
- * and another to Java, and only the store or the broker knows which is right, so both are installed. */
-static int load(const char *path, const struct identity *previous, struct reason *why)
-{
-        cleanup_with(reading_done) struct reading utf8 = {.why = {"out of memory"}}, java = {0};
-        struct identities readings = {0};
-
-        read_files(path, false, &utf8);
-        if (utf8.valid && previous && memcmp(utf8.settings.digest, loaded.digest, sizeof(loaded.digest)) == 0)
-                return 0;
-        if (utf8.valid && utf8.ambiguous && is_regular(path))
-                read_files(path, true, &java);
-        (void)add_identity(&utf8, path, previous, &readings); /* either reading suffices */
-        /* The protocols differ only if the file was being rewritten. */
-        if (memcmp(utf8.settings.digest, java.settings.digest, sizeof(loaded.digest)) != 0 &&
-            strcmp(utf8.settings.security.protocol ?: "", java.settings.security.protocol ?: "") == 0)
-                (void)add_identity(&java, path, previous, &readings);
-        if (readings.n == 0) {
-                *why = utf8.why;
-                return -EINVAL;
-        }
-        memcpy(loaded.digest, utf8.settings.digest, sizeof(loaded.digest));
-        identities_install(&readings, previous != NULL);
+        memcpy(loaded.digest, s.digest, sizeof(loaded.digest));
+        identity_install(TAKE_PTR(id), previous != NULL);
         return 1;
 }
 
@@ -140,7 +104,7 @@ static void refresh(void)
         else if (r < 0 && slog_gate_pass(&gate, clock_mono_ms(), &suppressed))
                 slog_error("client-settings-reload-failed", "keeping the previous client settings",
                            SL_STR("why", why.text));
-        if (r <= 0 && identities_renew_stores(&why) < 0)
+        if (r <= 0 && identity_renew_stores(id, &why) < 0)
                 slog_error("tls-reload-failed", "keeping the previous certificates",
                            SL_STR("listener", "outgoing"), SL_STR("why", why.text));
         pthread_mutex_unlock(&lock);
@@ -165,11 +129,8 @@ int command_config_load(const char *path, struct reason *why)
 
 int command_config_read(const char *path, struct identity **ret, struct reason *why)
 {
-        cleanup_with(reading_done) struct reading r = {.why = {"out of memory"}};
+        cleanup_with(arena_donep) struct arena strings = {};
+        struct client_settings s;
 
-        read_files(path, true, &r);
-        if (r.valid && make_identity(&r, ret) == 0)
-                return 0;
-        *why = r.why;
-        return -EINVAL;
+        return read_settings(path, &strings, &s, why) < 0 ? -EINVAL : make_identity(&s, &strings, ret, why);
 }

@@ -13,6 +13,6 @@ int command_config_load(const char *path, struct reason *why) must_check;
 
 struct identity;
 
-/* The identity in @path, decoded as Java would, for single connections. It is neither installed nor read
- * again. Any thread. -EINVAL. */
+/* The identity in @path, for single connections. It is neither installed nor read again. Any thread.
+ * -EINVAL. */
 int command_config_read(const char *path, struct identity **ret, struct reason *why) must_check;

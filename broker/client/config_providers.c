@@ -17,50 +17,28 @@ struct reference {
 int property_read_text(const char *path, struct arena *arena, char **ret, struct reason *why)
 {
         cleanup_with(buf_donep) struct buf content = {0};
-        int r = fs_read_file(path, FILE_MAX_BYTES, &content);
-        const char *text = buf_cstr(&content);
+        int r = fs_read_text(path, FILE_MAX_BYTES, &content);
 
-        if (r < 0 || !text)
-                return reason_set(why, "cannot read %s: %s", path, strerror(r < 0 ? -r : ENOMEM));
-        if (strlen(text) != content.len)
-                return reason_set(why, "%s is not a text file; save it as UTF-8", path);
-        text += text_bom_length(text, content.len);
-        *ret = arena_strndup(arena, text, strlen(text));
+        if (r < 0)
+                return reason_set(why, "cannot read %s: %s", path, fs_text_error(r));
+        *ret = arena_strndup(arena, (const char *)content.data, content.len);
         return *ret ? 0 : reason_set(why, "out of memory");
 }
 
-static int read_decoded(struct property_file *f, const char *path, bool latin1_in_java, char **ret,
-                        struct reason *why)
-{
-        cleanup_with(freep) char *converted = NULL;
-        json_auto_t *utf8 = NULL;
-        char *text;
-
-        if (f->read(path, f->arena, &text, why) < 0)
-                return -EINVAL;
-        utf8 = json_string(text);
-        converted = properties_from_latin1(text);
-        if (!converted)
-                return reason_set(why, "out of memory");
-        f->ambiguous |= utf8 && latin1_in_java && strcmp(text, converted) != 0;
-        if (!utf8 || (latin1_in_java && f->as_java))
-                text = arena_strndup(f->arena, converted, strlen(converted));
-        *ret = text;
-        return text ? 0 : reason_set(why, "out of memory");
-}
-
-int property_file_read(struct property_file *f, const char *path, char **ret, struct reason *why)
-{
-        return read_decoded(f, path, false, ret, why);
-}
-
-static int load(struct property_file *f, const char *path, bool latin1_in_java, struct reason *why)
+static int load(struct property_file *f, const char *path, bool is_latin1, struct reason *why)
 {
         char *text, *key, *value;
-        int r = read_decoded(f, path, latin1_in_java, &text, why);
+        int r = f->read(path, f->arena, &text, why);
 
         if (r < 0)
                 return r;
+        if (is_latin1) {
+                cleanup_with(freep) char *converted = properties_from_latin1(text);
+
+                text = converted ? arena_strndup(f->arena, converted, strlen(converted)) : NULL;
+                if (!text)
+                        return reason_set(why, "out of memory");
+        }
         for (f->last = NULL; (r = properties_next(&text, &key, &value)) > 0;) {
                 struct property *p = arena_alloc(f->arena, 1, sizeof(*p));
 
@@ -74,7 +52,7 @@ static int load(struct property_file *f, const char *path, bool latin1_in_java, 
 
 int property_file_load(struct property_file *f, const char *path, struct reason *why)
 {
-        return load(f, path, true, why);
+        return load(f, path, false, why);
 }
 
 static const char *find_raw(const struct property_file *f, const char *key)
@@ -96,14 +74,13 @@ static const char *locate(const struct property_file *f, const char *path, const
 static int from_file(struct property_file *f, const struct reference *ref, const char **ret,
                      struct reason *why)
 {
-        struct property_file other = {.arena = ref->scratch, .read = f->read, .as_java = f->as_java};
+        struct property_file other = {.arena = ref->scratch, .read = f->read};
         cleanup_with(buf_donep) struct buf path = {0};
 
         if (!locate(f, ref->path, NULL, &path))
                 return reason_set(why, "out of memory");
         if (load(&other, buf_cstr(&path), strcmp(ref->provider, SERVER_PROPERTIES_PROVIDER) == 0, why) < 0)
                 return -EINVAL;
-        f->ambiguous |= other.ambiguous;
         *ret = find_raw(&other, ref->key);
         return *ret ? 0 : reason_set(why, "%s has no key %s", ref->path, ref->key);
 }
@@ -111,13 +88,12 @@ static int from_file(struct property_file *f, const struct reference *ref, const
 static int from_directory(const struct property_file *f, const struct reference *ref, const char **ret,
                           struct reason *why)
 {
-        struct property_file other = {.arena = ref->scratch, .read = f->read};
         cleanup_with(buf_donep) struct buf path = {0};
         char *text;
 
         if (!locate(f, ref->path, ref->key, &path))
                 return reason_set(why, "out of memory");
-        if (property_file_read(&other, buf_cstr(&path), &text, why) < 0)
+        if (f->read(buf_cstr(&path), ref->scratch, &text, why) < 0)
                 return -EINVAL;
         for (size_t n = strlen(text); n > 0 && strchr("\r\n", text[n - 1]); n--)
                 text[n - 1] = '\0';
@@ -200,5 +176,11 @@ int property_file_get(struct property_file *f, const char *key, char **ret, stru
         }
         if (r == 0 && buf_append_str(&out, at) == 0 && buf_cstr(&out))
                 *ret = arena_strndup(f->arena, buf_cstr(&out), out.len);
-        return *ret ? 0 : reason_set(why, "%.100s: the value is too long", key);
+        if (!*ret)
+                return reason_set(why, "%.100s: the value is too long", key);
+        return text_is_utf8(*ret) ? 0
+                                  : reason_set(why,
+                                               "%.100s: the value is not UTF-8; in a properties file, write "
+                                               "other characters than ASCII as \\uXXXX",
+                                               key);
 }

@@ -7,7 +7,8 @@
 #include "base/arena.h"
 #include "base/reason.h"
 
-/* The name of the file provider through which derived client settings refer to server.properties. */
+/* The name of the file provider through which derived client settings refer to server.properties.
+ * Like Kafka, it reads that file as ISO 8859-1. Every other file is UTF-8. */
 #define SERVER_PROPERTIES_PROVIDER "broker"
 
 struct property {
@@ -21,22 +22,15 @@ struct property_file {
         struct property *last;
         /* Reads the files that providers name. Tests replace property_read_text(). */
         int (*read)(const char *path, struct arena *arena, char **ret, struct reason *why);
-        /* Java reads client.properties and server.properties as ISO 8859-1 even if they were saved as UTF-8,
-         * but the files of providers as UTF-8. If this is false, every file that is valid UTF-8 is read so.
-         */
-        bool as_java;
         /* To resolve references as another process does. NULL: those of this process. */
         const json_t *environment;
         const char *directory;
         int n_references; /* resolved so far, which is limited */
-        bool ambiguous;   /* set when a file was read for which `as_java` makes a difference */
 };
 
 /* The bytes of a text file, without a byte order mark. */
 int property_read_text(const char *path, struct arena *arena, char **ret, struct reason *why) must_check;
 
-/* A file that @f names, as UTF-8. One that is not valid UTF-8 is read as ISO 8859-1. */
-int property_file_read(struct property_file *f, const char *path, char **ret, struct reason *why) must_check;
 /* Sets `last`. */
 int property_file_load(struct property_file *f, const char *path, struct reason *why) must_check;
 /* The last value of @key, with its references replaced; NULL if the key is absent. */

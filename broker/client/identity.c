@@ -63,17 +63,16 @@ static bool is_forgotten(const struct identity *id, int64_t now_ms)
         return id->forget_ms > 0 && now_ms >= id->forget_ms;
 }
 
-void identities_install(struct identities *readings, bool keep_previous)
+void identity_install(struct identity *id, bool keep_previous)
 {
         cleanup_with(identities_done) struct identities old = {0};
 
         pthread_mutex_lock(&lock);
         old = known;
-        known = *readings;
-        readings->n = 0;
-        for (size_t i = 0; i < known.n; i++) {
-                known.items[i]->current = true;
-                known.items[i]->worked = !keep_previous;
+        known = (struct identities){{id}, id != NULL};
+        if (id) {
+                id->current = true;
+                id->worked = !keep_previous;
         }
         for (size_t i = 0; keep_previous && i < old.n && known.n < IDENTITIES_MAX; i++) {
                 old.items[i]->current = false;
@@ -83,13 +82,8 @@ void identities_install(struct identities *readings, bool keep_previous)
         pthread_mutex_unlock(&lock);
 }
 
-void identity_install(struct identity *id)
-{
-        identities_install(&(struct identities){{id}, id != NULL}, false);
-}
-
 /* The successor shares the SASL login, and so keeps its token or ticket. */
-static int renew_stores(struct identity *id, struct identities *renewed, struct reason *why)
+int identity_renew_stores(struct identity *id, struct reason *why)
 {
         struct identity *next;
         struct tls_context *tls;
@@ -108,24 +102,7 @@ static int renew_stores(struct identity *id, struct identities *renewed, struct 
                                   .sasl = id->sasl,
                                   .origin = identity_ref(id->origin ?: id),
                                   .refresh = id->refresh};
-        renewed->items[renewed->n++] = next;
-        return 0;
-}
-
-int identities_renew_stores(struct reason *why)
-{
-        cleanup_with(identities_done) struct identities current = {0}, renewed = {0};
-        bool failed = false;
-
-        pthread_mutex_lock(&lock);
-        for (size_t i = 0; i < known.n && known.items[i]->current; i++)
-                current.items[current.n++] = identity_ref(known.items[i]);
-        pthread_mutex_unlock(&lock);
-        for (size_t i = 0; i < current.n; i++)
-                failed |= renew_stores(current.items[i], &renewed, why) < 0;
-        if (renewed.n == 0)
-                return failed ? -EINVAL : 0;
-        identities_install(&renewed, true);
+        identity_install(next, true);
         return 0;
 }
 

@@ -23,7 +23,7 @@ struct identity {
         void (*refresh)(void);
 
         /* Private to identity.c, under its lock. Times are 0 if they do not apply. */
-        bool current;        /* it is a reading of the latest valid files */
+        bool current;        /* it has the latest valid files */
         bool worked;         /* a broker accepted it, or the process started with it */
         int64_t deferred_ms; /* it failed, and is tried last until then */
         int64_t forget_ms;
@@ -43,14 +43,12 @@ struct identity *identity_ref(struct identity *id);
 struct identity *identity_unref(struct identity *id);
 DEFINE_FREEP(struct identity, identity_unref)
 
-/* Takes over the caller's reference. Connections that are already open stay as they are. */
-void identity_install(struct identity *id);
-/* The same for several readings of the same files, the preferred one first. Empties @readings. With
- * @keep_previous, the earlier identities that worked remain as fallbacks. */
-void identities_install(struct identities *readings, bool keep_previous);
-/* If the stores of the current identities have changed, installs successors with the new content. One thread
- * at a time. -EINVAL, once per change. */
-int identities_renew_stores(struct reason *why) must_check;
+/* Takes over the caller's reference. Connections that are already open stay as they are. With @keep_previous,
+ * the earlier identities that worked remain as fallbacks. */
+void identity_install(struct identity *id, bool keep_previous);
+/* If the stores of @id, the newest identity, have changed, installs a successor with the new content. One
+ * thread at a time. -EINVAL, once per change. */
+int identity_renew_stores(struct identity *id, struct reason *why) must_check;
 /* The identities to try, in order. The caller records each result. */
 void identities_for_login(struct identities *ret);
 void identity_record(struct identity *id, bool accepted);

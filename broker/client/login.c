@@ -58,7 +58,7 @@ int login_configure(const struct security_settings *s, struct reason *why)
             (PROTOCOL_HAS_SASL(id->protocol) && make_broker_sasl(s, id, why) < 0))
                 return -EINVAL;
         broker_tls = id->tls;
-        identity_install(TAKE_PTR(id));
+        identity_install(TAKE_PTR(id), false);
         return 0;
 }
 

@@ -57,7 +57,6 @@ int oauth_token_parse(const char *text, int64_t now_real_ms, struct oauth_token 
         double left_s, expiry_s;
         size_t len = 0;
 
-        text += text_bom_length(text, SIZE_MAX);
         text += strspn(text, BLANKS);
         if (*text == '{') {
                 response = json_loads(text, 0, NULL);
@@ -366,8 +365,8 @@ int oauth_token_fetch(const struct oauth_settings *s, struct oauth_token *ret, s
                 r = request_token(s, &text, failure, &cause);
         else if (source == FROM_SETTINGS)
                 r = buf_append_str(&text, s->token);
-        else if ((r = fs_read_file(name, TEXT_MAX_BYTES, &text)) < 0)
-                reason_format(&cause, "%s", strerror(-r));
+        else if ((r = fs_read_text(name, TEXT_MAX_BYTES, &text)) < 0)
+                reason_format(&cause, "%s", fs_text_error(r));
         if (r < 0 || !buf_cstr(&text) || oauth_token_parse(buf_cstr(&text), clock_real_ms(), ret, &cause) < 0)
                 return reason_set(&failure->why, "cannot get an OAuth token from %.200s: %.500s", name,
                                   cause.text);

@@ -60,11 +60,9 @@ static int read_file(const struct source *from, struct buf *b, char **ret_error)
         int r;
 
         buf_init(b, FILE_BYTES + 1);
-        r = fs_read_file(from->path, FILE_BYTES, b);
-        if (r == 0 && !buf_cstr(b))
-                r = -ENOMEM;
+        r = fs_read_text(from->path, FILE_BYTES, b);
         if (r < 0)
-                (void)reject(from, ret_error, strerrordesc_np(-r), NULL);
+                (void)reject(from, ret_error, fs_text_error(r), NULL);
         return r;
 }
 

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <gnutls/x509.h>
+#include <unistr.h>
 
 #include "transport/der.h"
 
@@ -75,13 +76,10 @@ static int convert_to_utf8(struct bytes text, size_t width, struct buf *out)
         int r = 0;
 
         for (uint32_t c; r == 0 && bytes_take_number(&text, width, &c);) {
-                if (c < 0x80)
-                        r = buf_append(out, &(uint8_t){(uint8_t)c}, 1);
-                else if (c < 0x800)
-                        r = buf_printf(out, "%c%c", 0xc0 | c >> 6, 0x80 | (c & 0x3f));
-                else
-                        r = buf_printf(out, "%c%c%c", 0xe0 | c >> 12, 0x80 | (c >> 6 & 0x3f),
-                                       0x80 | (c & 0x3f));
+                uint8_t bytes[3];
+                int len = u8_uctomb(bytes, c, sizeof(bytes));
+
+                r = len < 0 ? -EBADMSG : buf_append(out, bytes, (size_t)len); /* UCS-2 has no surrogates */
         }
         return r == 0 && text.len > 0 ? -EBADMSG : r;
 }

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/fs.h"
-#include "base/text.h"
 #include "zk/zk_internal.h"
 #include "zk/znode.h"
 
@@ -60,12 +59,11 @@ int zk_auth_configure(const char *digest_file, bool set_acl, struct reason *why)
                 return set_acl ? reason_set(why,
                                             "zookeeper.set.acl needs credentials: set zookeeper.digest.file")
                                : 0;
-        r = fs_read_file(digest_file, sizeof(identity.digest) - 1, &content);
+        r = fs_read_text(digest_file, sizeof(identity.digest) - 1, &content);
         text = buf_cstr(&content);
-        if (r < 0 || !text)
+        if (r < 0)
                 return reason_set(why, "cannot read the ZooKeeper credentials in %s: %s", digest_file,
-                                  strerror(r < 0 ? -r : ENOMEM));
-        text += text_bom_length(text, SIZE_MAX);
+                                  fs_text_error(r));
         (void)snprintf(identity.digest, sizeof(identity.digest), "%.*s", (int)strcspn(text, "\r\n"), text);
         if (!strchr(identity.digest, ':'))
                 return reason_set(why, "%s must hold one line of the form USER:PASSWORD", digest_file);

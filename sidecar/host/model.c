@@ -158,14 +158,10 @@ int kafka_process_settings(const json_t *process, json_t **ret, struct reason *w
         cleanup_with(buf_donep) struct buf text = {0};
         json_auto_t *settings = NULL;
         struct reason cause = {"out of memory"};
-        int r = path ? fs_read_file(path, FILE_BYTES, &text) : -ENOMEM;
+        int r = path ? fs_read_text(path, FILE_BYTES, &text) : -ENOMEM;
 
         if (r < 0)
-                reason_format(&cause, "%s", strerrordesc_np(-r));
-        else if (!buf_cstr(&text))
-                r = -ENOMEM;
-        else if (strlen(buf_cstr(&text)) != text.len)
-                r = reason_set(&cause, "it is not a text file; save it as UTF-8");
+                reason_format(&cause, "%s", fs_text_error(r));
         else
                 r = server_settings_parse((char *)text.data, &settings, &cause);
         if (r == 0 && json_object_update(settings, json_object_get(process, "overrides")) < 0)

@@ -75,14 +75,16 @@ char *server_command_path(const json_t *command, const char *path)
 
 /* --- server.properties --- */
 
-int server_settings_parse(char *text, json_t **ret, struct reason *why)
+int server_settings_parse(const char *text, json_t **ret, struct reason *why)
 {
         json_auto_t *settings = json_object();
-        char *key, *value;
+        cleanup_with(freep) char *decoded = properties_from_latin1(text); /* as Kafka does */
+        char *rest = decoded, *key, *value;
         int r;
 
-        /* Java reads the file as ISO 8859-1, so it need not be UTF-8. */
-        while ((r = properties_next(&text, &key, &value)) > 0)
+        if (!decoded)
+                return -ENOMEM;
+        while ((r = properties_next(&rest, &key, &value)) > 0)
                 if (json_object_set_new_nocheck(settings, key, json_string_nocheck(value)) < 0)
                         return -ENOMEM;
         if (r < 0)

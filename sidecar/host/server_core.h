@@ -25,8 +25,8 @@ json_t *server_command_parse(const json_t *arguments, bool launcher);
 /* The absolute form of @path, by the "cwd" of @command; to be freed. NULL: out of memory. */
 char *server_command_path(const json_t *command, const char *path);
 
-/* Parses @text in place. */
-int server_settings_parse(char *text, json_t **ret, struct reason *why) must_check;
+/* @text is in ISO 8859-1, and the result in UTF-8. */
+int server_settings_parse(const char *text, json_t **ret, struct reason *why) must_check;
 /* Applies "key=value"; text without an equal sign is ignored. Negative if memory runs out. */
 int server_settings_assign(json_t *settings, const char *assignment);
 /* The value of @key; @absent if it is missing. */

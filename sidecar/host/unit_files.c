@@ -20,7 +20,7 @@ int unit_files_add(json_t *files, const char *path)
 {
         cleanup_with(buf_donep) struct buf text = {0};
 
-        if (fs_read_file(path, UNIT_FILE_BYTES, &text) < 0 || !buf_cstr(&text))
+        if (fs_read_text(path, UNIT_FILE_BYTES, &text) < 0)
                 return 0;
         /* A comment need not be UTF-8. */
         return json_array_append_new(files, json_pack("{s:s, s:o}", "path", path, "text",

@@ -10,15 +10,15 @@
 int token_file_read(const char *path, char **ret)
 {
         cleanup_with(buf_donep) struct buf b = {0};
-        int r = fs_read_file(path, TOKEN_BYTES, &b);
+        int r = fs_read_text(path, TOKEN_BYTES, &b);
         const char *text = buf_cstr(&b);
         size_t len;
 
-        if (r < 0 || !text)
-                return r < 0 ? r : -ENOMEM;
+        if (r < 0)
+                return r == -EILSEQ ? -EINVAL : r;
         len = strcspn(text, "\r\n");
         /* The token becomes part of a header line: nothing in it may end that line. */
-        if (len == 0 || strlen(text) != b.len || strspn(text + len, "\r\n") != b.len - len)
+        if (len == 0 || strspn(text + len, "\r\n") != b.len - len)
                 return -EINVAL;
         *ret = strndup(text, len);
         return *ret ? 0 : -ENOMEM;

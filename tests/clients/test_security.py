@@ -8,6 +8,7 @@ import unittest
 import cluster as c
 from access_table import CLIENT_APIS, assert_table_holds
 from conformance import Consumer, confluent, installed, java
+from downloads import kafka_jars
 from harness import PATIENT, ClusterCase
 from rigs.oauth_cluster import OAUTH, OAuthCluster
 from secure_cluster import MECHANISMS, SecureCluster, jaas, password, write_properties
@@ -27,6 +28,25 @@ def for_java(settings):
         result |= {"ssl.keystore.type": "PEM", "ssl.keystore.key": key.read_text(),
                    "ssl.keystore.certificate.chain": settings["ssl.certificate.location"].read_text()}
     return result
+
+
+class Accents(ClusterCase):
+    brokers, sidecars, cluster_class = 1, False, SecureCluster
+    config = PATIENT
+
+    def test_one_file_with_an_escaped_password_serves_both_commands(self):
+        cl = self.cluster
+        (secret := cl.dir / "secret").write_text("grün€\n")
+        cl.must("users", "set", "eve", "--password-file", secret)
+        settings = for_java(cl.login("eve", "SCRAM-SHA-512"))
+        settings["sasl.jaas.config"] = settings["sasl.jaas.config"].replace(password("eve"), r"gr\u00fcn\u20ac")
+        file = cl.properties(settings)
+        self.assertIn(r"gr\u00fcn\u20ac", file.read_text())
+
+        c.wait_for("the login works", lambda: cl.client("topics", "list", "--command-config", file).returncode == 0)
+        subprocess.run(["java", "-XX:TieredStopAtLevel=1", "-cp", f"{kafka_jars('--4.4')}/*",
+                        "org.apache.kafka.tools.TopicCommand", "--list", "--bootstrap-server", cl.bootstrap,
+                        "--command-config", file], timeout=180, check=True)
 
 
 class SecureClients(ClusterCase):

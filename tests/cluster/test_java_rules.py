@@ -40,9 +40,9 @@ class Logins(ClusterCase):
     def attempt(self, settings):
         return self.cluster.client("topics", "list", "--command-config", self.cluster.properties(settings))
 
-    def test_a_password_with_an_accent_works_in_either_reading_on_either_side(self):
-        for user, password, works in (("a", "grün", True), ("a", r"gr\u00c3\u00bcn", True), ("b", "grün", True),
-                                      ("b", r"gr\u00fcn", False), ("a", "grön", False)):
+    def test_a_password_with_an_accent_is_utf8_or_escaped(self):
+        for user, password, works in (("a", "grün", True), ("a", r"gr\u00fcn", True), ("a", "grÃ¼n", False),
+                                      ("b", "grün", False), ("a", "grön", False)):
             r = self.attempt(self.cluster.login(user) | {"sasl.password": password})
             self.assertEqual(r.returncode == 0, works, (user, password, r.stderr))
 

@@ -26,10 +26,14 @@ class CheckConfig(unittest.TestCase):
                      BASE + "delete.topic.enable=TRUE\nlog.cleanup.policy=delete, \\\n  compact\n",
                      BASE + "queued.max.request.bytes=-1\nlog.cleaner.io.max.bytes.per.second=1.5E7\n",
                      BASE + "log.cleaner.enable=true\ninter.broker.protocol.version=3.9\n"):
-            for name in ("server.properties", "kafka.conf"):
-                with self.subTest(text=text, name=name):
-                    r = self.check(text, name)
-                    self.assertEqual((r.returncode, r.stderr), (0, ""))
+            with self.subTest(text=text):
+                r = self.check(text)
+                self.assertEqual((r.returncode, r.stderr), (0, ""))
+
+    def test_another_name_or_encoding_is_rejected_with_its_fix(self):
+        self.assert_problems(self.check(BASE, "kafka.conf"), 64, "name the file *.properties")
+        self.assert_problems(self.check(BASE.encode("utf-16")), 64, "save it as UTF-8")
+        self.assert_problems(self.check(BASE.encode() + b"broker.rack=Z\xfcrich"), 64, "properties:3: not UTF-8")
 
     def test_ignored_keys_get_a_notice_without_their_value(self):
         r = self.check(BASE + "num.io.threads=8\ncruise.control.metrics.topic=x\npassword.encoder.secret=hunter2\n")

@@ -63,7 +63,7 @@ static void check_offsets(const uint8_t *data, size_t size)
         struct reason why;
 
         if (buf_append(&text, data, size) == 0 && buf_cstr(&text) &&
-            offset_file_parse((char *)text.data, size, "g", &rows, &why) == 0)
+            offset_file_parse((char *)text.data, "g", &rows, &why) == 0)
                 FUZZ_CHECK(rows.len > 0 && ((struct offset_row *)rows.data)->offset >= 0);
 }
 

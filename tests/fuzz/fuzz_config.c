@@ -50,6 +50,18 @@ static void check_broker(const char *path)
         broker_config_done(&c);
 }
 
+/* The name decides the format. */
+static void check_properties(const char *path)
+{
+        char name[512];
+
+        (void)snprintf(name, sizeof(name), "%s/fuzz-config-%d.properties", memory_dir(), getpid());
+        (void)unlink(name); /* left by a process that crashed */
+        FUZZ_CHECK(symlink(path, name) == 0);
+        check_broker(name);
+        FUZZ_CHECK(unlink(name) == 0);
+}
+
 static void check_sidecar(const char *path)
 {
         struct sidecar_config c = {0};
@@ -90,6 +102,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
         check_every_type(path);
         check_broker(path);
+        check_properties(path);
         check_sidecar(path);
         (void)close(fd);
         return 0;

@@ -60,7 +60,7 @@ class EnterpriseKafka(StockKafka):
             "listener.name.mutual.ssl.client.auth": "required", "sasl.enabled.mechanisms": "GSSAPI,OAUTHBEARER,PLAIN",
             # As in the middle of a roll, only node 1 has the new password.
             f"{prefix}plain.sasl.jaas.config": "org.apache.kafka.common.security.plain.PlainLoginModule required "
-                                               f'user_a="Zürich" user_b="{"new" if node.id == 1 else "old"}";',
+                                               f'user_a="Z\\u00fcrich" user_b="{"new" if node.id == 1 else "old"}";',
             "ssl.keystore.type": "PEM", "ssl.keystore.location": self.store,
             "ssl.truststore.type": "PEM", "ssl.truststore.location": self.ca.cert,
             "sasl.kerberos.service.name": "kafka", f"{prefix}connections.max.reauth.ms": 12000,
@@ -200,7 +200,7 @@ class Logins(StockKafkaCase):
         node = self.wait_behind_another_stop(FILE_PROVIDER | self.oauth(f"${{file:{secrets}:secret}}"), rotate)
         self.assertIn("client-settings-reloaded", node.sidecar_log)
 
-    def test_a_password_with_an_accent_is_read_as_kafka_reads_it(self):
+    def test_a_password_with_an_accent_works(self):
         self.assertEqual(self.attempt({"sasl.mechanism": "PLAIN", "sasl.username": "a", "sasl.password": "Zürich"}), "")
 
     def outlast_sessions(self):

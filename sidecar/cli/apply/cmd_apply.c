@@ -46,11 +46,11 @@ static int read_file(const char *path, struct arena *arena, json_t **ret_tree, s
                      struct reason *why)
 {
         cleanup_with(buf_donep) struct buf text = {0};
-        int r = fs_read_file(strcmp(path, "-") == 0 ? "/dev/stdin" : path, FILE_MAX_BYTES, &text);
+        int r = fs_read_text(strcmp(path, "-") == 0 ? "/dev/stdin" : path, FILE_MAX_BYTES, &text);
 
         if (r < 0)
                 return reason_set(why, "%s",
-                                  r == -EFBIG ? "the limit is 16 MiB; split the file" : strerror(-r));
+                                  r == -EFBIG ? "the limit is 16 MiB; split the file" : fs_text_error(r));
         return yaml_to_json(text.data, text.len, true, ret_tree, why) ?: wanted_read(*ret_tree, arena, ret, why)
                        ?: read_passwords(path, arena, ret, why);
 }

@@ -3,8 +3,6 @@
 #include <string.h>
 #include <yaml.h>
 
-#include "base/text.h"
-
 #define DEPTH_MAX      32
 #define EXPANDED_BYTES ((size_t)64 << 20)
 #define NODE_BYTES     64
@@ -119,8 +117,7 @@ static json_t *untyped(json_t *value, int depth)
 
 static json_t *parse_json(const char *text, size_t len, bool is_strict)
 {
-        size_t bom = text_bom_length(text, len);
-        json_auto_t *tree = json_loadb(text + bom, len - bom, is_strict ? JSON_REJECT_DUPLICATES : 0, NULL);
+        json_auto_t *tree = json_loadb(text, len, is_strict ? JSON_REJECT_DUPLICATES : 0, NULL);
 
         return untyped(tree, 0);
 }

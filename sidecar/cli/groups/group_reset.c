@@ -1,8 +1,6 @@
 #include "cli/groups/group_reset.h"
 
-#include <ctype.h>
 #include <errno.h>
-#include <time.h>
 
 #include "base/clock.h"
 #include "base/fs.h"
@@ -10,6 +8,7 @@
 #include "cli/common/json_out.h"
 #include "cli/common/table.h"
 #include "cli/groups/group_view.h"
+#include "io/timestamp.h"
 #include "wire/error.h"
 #include "wire/offset_commit.h"
 
@@ -25,28 +24,6 @@ bool reset_options_given(const struct reset_options *o)
 {
         return count_targets(o) > 0 || o->topics.n > 0 || o->all_topics || o->execute || o->dry_run ||
                o->export;
-}
-
-/* Milliseconds since 1970, or a negative number. */
-static int64_t parse_datetime(const char *text)
-{
-        struct tm tm = {0};
-        const char *at = strptime(text, "%Y-%m-%d", &tm);
-        int day = tm.tm_mday;
-        int64_t ms = 0;
-
-        if (at && (*at == 'T' || *at == ' '))
-                at = strptime(at + 1, "%H:%M", &tm);
-        if (at && *at == ':')
-                at = strptime(at + 1, "%S", &tm);
-        if (at && *at == '.')
-                for (int scale = 100; isdigit((unsigned char)*++at); scale /= 10)
-                        ms += (*at - '0') * scale;
-        if (at && *at)
-                at = strptime(at, "%z", &tm);
-        ms -= tm.tm_gmtoff * 1000;
-        ms += timegm(&tm) * 1000;
-        return at && !*at && tm.tm_mday == day ? ms : -1;
 }
 
 const char *reset_parse(const struct reset_options *o, struct reset_target *ret)
@@ -73,10 +50,12 @@ const char *reset_parse(const struct reset_options *o, struct reset_target *ret)
         if (o->by_duration_ms >= 0)
                 *ret = (struct reset_target){.kind = RESET_TO_TIME,
                                              .value = MAX(clock_real_ms() - o->by_duration_ms, INT64_C(0))};
-        if (o->to_datetime)
-                *ret = (struct reset_target){.kind = RESET_TO_TIME, .value = parse_datetime(o->to_datetime)};
-        return o->to_datetime && ret->value < 0 ? "--to-datetime needs a time such as 2030-01-31T14:00:00Z"
-                                                : NULL;
+        if (!o->to_datetime)
+                return NULL;
+        ret->kind = RESET_TO_TIME;
+        return parse_timestamp(o->to_datetime, &ret->value) < 0 || ret->value < 0
+                       ? "--to-datetime needs a time such as 2030-01-31T14:00:00Z"
+                       : NULL;
 }
 
 int reset_read_file(const struct reset_options *o, const char *group, struct reset_target *target,
@@ -87,11 +66,10 @@ int reset_read_file(const struct reset_options *o, const char *group, struct res
         if (!o->from_file)
                 return 0;
         target->kind = RESET_TO_ROWS;
-        r = fs_read_file(o->from_file, FILE_MAX_BYTES, &target->text);
-        if (r < 0 || !buf_cstr(&target->text))
-                return reason_set(why, "%s",
-                                  r == -EFBIG ? "the limit is 64 MiB" : strerror(r < 0 ? -r : ENOMEM));
-        return offset_file_parse((char *)target->text.data, target->text.len, group, &target->rows, why);
+        r = fs_read_text(o->from_file, FILE_MAX_BYTES, &target->text);
+        if (r < 0)
+                return reason_set(why, "%s", r == -EFBIG ? "the limit is 64 MiB" : fs_text_error(r));
+        return offset_file_parse((char *)target->text.data, group, &target->rows, why);
 }
 
 void reset_target_done(struct reset_target *t)

@@ -4,7 +4,6 @@
 
 #include "base/parse.h"
 #include "base/replica_assignment.h"
-#include "base/text.h"
 
 #define SEPARATORS  ",;\t"
 #define COLUMNS_MAX 4
@@ -95,13 +94,11 @@ static int drop_repeats(struct buf *all, struct reason *why)
         return 0;
 }
 
-int offset_file_parse(char *text, size_t len, const char *group, struct buf *out, struct reason *why)
+int offset_file_parse(char *text, const char *group, struct buf *out, struct reason *why)
 {
-        char *rest = text + text_bom_length(text, len);
+        char *rest = text;
         int columns = 0;
 
-        if (strlen(text) != len)
-                return reason_set(why, "it is not plain text; save it as CSV in UTF-8");
         for (size_t number = 1; rest; number++) {
                 const bool has_crlf = strncmp(rest + strcspn(rest, "\r\n"), "\r\n", 2) == 0;
                 char *line = strsep(&rest, "\r\n");

@@ -13,6 +13,5 @@ struct offset_row {
 };
 
 /* Appends the `struct offset_row`s of @group to @out, sorted and each partition once. They point into @text,
- * which has @len bytes and a NUL, and is changed. -EINVAL and @why, also if there is no such row. */
-int offset_file_parse(char *text, size_t len, const char *group, struct buf *out, struct reason *why)
-        must_check;
+ * which is changed. -EINVAL and @why, also if there is no such row. */
+int offset_file_parse(char *text, const char *group, struct buf *out, struct reason *why) must_check;

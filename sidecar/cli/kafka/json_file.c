@@ -33,9 +33,9 @@ int json_file_load(const char *path, json_t **ret, char error[JSON_FILE_TEXT_SIZ
         int r;
 
         buf_init(&text, 0);
-        r = fs_read_file(path, MAX_FILE_BYTES, &text);
+        r = fs_read_text(path, MAX_FILE_BYTES, &text);
         if (r < 0) {
-                (void)refuse(error, path, "%s", strerror(-r));
+                (void)refuse(error, path, "%s", fs_text_error(r));
                 return r;
         }
         if (text.len == 0)

@@ -133,10 +133,10 @@ static int merge_file(json_t *merged, const char *path, struct reason *why)
         char absolute[2 * PATH_MAX];
         cleanup_with(buf_donep) struct buf files = {0};
         struct reason problem;
-        int r = fs_read_file(path, FILE_BYTES, &text);
+        int r = fs_read_text(path, FILE_BYTES, &text);
 
         if (r < 0)
-                return reason_set(why, "cannot read kubeconfig %.300s: %s", path, strerror(-r));
+                return reason_set(why, "cannot read kubeconfig %.300s: %s", path, fs_text_error(r));
         /* Symbolic links stay unresolved: kubectl looks for relative paths beside the link. */
         (void)snprintf(absolute, sizeof(absolute), "%s%s%s", cwd ?: "", cwd ? "/" : "", path);
         if (buf_printf(&files, "%s%s%s", earlier ?: "", earlier ? ":" : "", absolute) < 0 ||

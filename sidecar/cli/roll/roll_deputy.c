@@ -6,7 +6,6 @@
 
 #include "base/fs.h"
 #include "base/json_get.h"
-#include "base/text.h"
 #include "cli/common/deputy.h"
 #include "cli/protect/drop_in_core.h"
 
@@ -84,7 +83,6 @@ static bool is_operators_command(const struct roll_mandate *m, const char *comma
 
 static bool lists_word(const char *text, const char *word, size_t word_len)
 {
-        text += text_bom_length(text, SIZE_MAX);
         while (*(text += strspn(text, BLANKS))) {
                 size_t len = strcspn(text, BLANKS "#");
 

@@ -119,9 +119,9 @@ int roll_plan_read_hosts(const char *path, struct buf *ret)
         int r;
 
         buf_init(ret, HOSTS_FILE_BYTES + 1);
-        r = fs_read_file(path, HOSTS_FILE_BYTES, ret);
-        if (r < 0 || !buf_cstr(ret))
-                return refuse(CLI_USAGE, "--hosts %s: %s", path, strerrordesc_np(r < 0 ? -r : ENOMEM));
+        r = fs_read_text(path, HOSTS_FILE_BYTES, ret);
+        if (r < 0)
+                return refuse(CLI_USAGE, "--hosts %s: %s", path, fs_text_error(r));
         return CLI_OK;
 }
 
@@ -134,7 +134,7 @@ static int read_hosts(struct planning *p, const char *file)
 
         if (!text)
                 return refuse(CLI_FAILED, "out of memory");
-        for (char *line = text + text_bom_length(text, SIZE_MAX), *next; line; line = next) {
+        for (char *line = text, *next; line; line = next) {
                 char *id, *host;
 
                 next = strpbrk(line, "\r\n");

@@ -19,17 +19,15 @@ const char *password_read(const char *path, struct arena *arena, struct reason *
         if (!path && isatty(STDIN_FILENO))
                 text = getpass("Password: ");
         else
-                r = fs_read_file(path ? path : "/dev/stdin", PASSWORD_MAX_BYTES, &content);
-        if (r == 0 && content.len > 0 && !memchr(content.data, '\0', content.len))
+                r = fs_read_text(path ? path : "/dev/stdin", PASSWORD_MAX_BYTES, &content);
+        if (r == 0 && content.len > 0)
                 text = buf_cstr(&content);
-        if (text) {
-                text += text_bom_length(text, SIZE_MAX);
+        if (text)
                 text = arena_strndup(arena, text, strcspn(text, "\r\n"));
-        }
-        if (is_set(text))
+        if (is_set(text) && text_is_utf8(text))
                 return text;
         reason_format(why, "cannot read a password from %s: %s", path ? path : "standard input",
-                      r < 0 ? strerror(-r) : "it must be a non-empty line of UTF-8");
+                      r < 0 ? fs_text_error(r) : "it must be a non-empty line of UTF-8");
         return NULL;
 }
 

@@ -138,8 +138,8 @@ static void an_acl_that_cannot_match_or_be_stored_is_rejected(void **state)
 static void properties_are_read_as_java_writes_them(void **state)
 {
         static const char *const expected[][2] = {{"a", "1"}, {"b", "x y"}, {"c", "\xc3\xa4=\\"}, {"d", ""}};
-        char file[] = "\xef\xbb\xbf# comment\r\n a = 1 \r\n! too\nb:x \\\r\n   y\n\nc \\u00e4\\=\\\\\nd",
-             *text = file, *key, *value;
+        char file[] = "# comment\r\n a = 1 \r\n! too\nb:x \\\r\n   y\n\nc \\u00e4\\=\\\\\nd", *text = file,
+             *key, *value;
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(expected); i++) {

@@ -129,9 +129,7 @@ static void a_hosts_file_limits_the_commands_and_the_record(void **state)
 static void the_cluster_names_the_host_of_a_broker_that_the_file_omits(void **state)
 {
         (void)state;
-        describe_roll("\xef\xbb\xbf"
-                      "1 h1\n2 h2\n",
-                      false);
+        describe_roll("1 h1\n2 h2\n", false);
         options.brokers = "1, 2";
         start_deputy();
         assert_int_equal(prepare("exit 3", "h3"), -EPERM);

@@ -71,16 +71,18 @@ static void a_reference_without_a_value_names_its_cause(void **state)
         assert_fails("sasl.password=${file:other:a}", NULL, "add file to config.providers");
 }
 
-static void a_file_that_is_not_utf8_is_read_as_latin1(void **state)
+static void a_value_must_be_utf8_but_a_comment_need_not(void **state)
 {
         (void)state;
-        assert_int_equal(read_settings("security.protocol=SASL_SSL\nsasl.password=gr\xfcn", NULL), 0);
+        assert_fails("security.protocol=SASL_SSL\nsasl.password=gr\xfcn", NULL,
+                     "sasl.password: the value is not UTF-8");
+        assert_int_equal(read_settings("# gr\xfcn\nsecurity.protocol=SASL_SSL\nsasl.password=grün", NULL), 0);
         assert_string_equal(s.security.password, "grün");
 }
 
-static void java_reads_only_its_own_properties_as_latin1(void **state)
+static void only_kafkas_own_properties_are_latin1(void **state)
 {
-        struct property_file file = {.arena = &arena, .read = property_read_text, .as_java = true};
+        struct property_file file = {.arena = &arena, .read = property_read_text};
 
         (void)state;
         put("other", "a=ü");
@@ -88,7 +90,7 @@ static void java_reads_only_its_own_properties_as_latin1(void **state)
             PROVIDERS "config.providers=file,broker\nconfig.providers.broker.class=FileConfigProvider\n"
                       "sasl.password=ü \\u00fc ${file:other:a} ${broker:other:a}");
         assert_int_equal(client_settings_read(&file, "client", NULL, &s, &why), 0);
-        assert_string_equal(s.security.password, "Ã¼ ü ü Ã¼");
+        assert_string_equal(s.security.password, "ü ü ü Ã¼");
 }
 
 static void references_keep_no_copies_and_are_limited(void **state)
@@ -191,8 +193,8 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(providers_replace_references_once),
                 cmocka_unit_test(a_reference_without_a_value_names_its_cause),
-                cmocka_unit_test(a_file_that_is_not_utf8_is_read_as_latin1),
-                cmocka_unit_test(java_reads_only_its_own_properties_as_latin1),
+                cmocka_unit_test(a_value_must_be_utf8_but_a_comment_need_not),
+                cmocka_unit_test(only_kafkas_own_properties_are_latin1),
                 cmocka_unit_test(references_keep_no_copies_and_are_limited),
                 cmocka_unit_test(a_jaas_file_yields_the_entry_of_the_section_and_mechanism),
                 cmocka_unit_test(a_jaas_file_matters_only_without_other_credentials),

@@ -189,7 +189,7 @@ static struct identity *install(bool keep_previous)
         struct identity *id;
 
         assert_int_equal(identity_new(&(struct security_settings){0}, &id, &why), 0);
-        identities_install(&(struct identities){{id}, 1}, keep_previous);
+        identity_install(id, keep_previous);
         return id;
 }
 
@@ -243,7 +243,7 @@ static void cancelling_does_not_wait_for_a_blocked_login(void **state)
         assert_true(sem_init(&entered, 0, 0) == 0 && sem_init(&released, 0, 0) == 0);
         assert_int_equal(identity_new(&s, &id, &why), 0);
         id->refresh = block;
-        identity_install(id);
+        identity_install(id, false);
         assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
         assert_int_equal(login_start(pair[0], "host", "client", NULL, &l, &done_fd), 0);
         assert_int_equal(sem_wait(&entered), 0);

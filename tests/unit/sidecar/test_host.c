@@ -12,7 +12,7 @@ static void unit_files_are_read_as_systemd_reads_them(void **state)
         json_auto_t *values = json_array();
 
         (void)state;
-        assert_int_equal(unit_file_values("\xef\xbb\xbf[Service]\r\nExecStop=/dropped\r\nExecStop=\r\n"
+        assert_int_equal(unit_file_values("[Service]\r\nExecStop=/dropped\r\nExecStop=\r\n"
                                           "  ExecStop = -/a \\\r\n# a comment\r\n  $MAINPID %i \r\n"
                                           "ExecStopPost=/other\n;ExecStop=/comment\rExecStop=/b \\\\\n"
                                           "[Install]\nExecStop=/elsewhere",
