@@ -79,6 +79,8 @@ COVERAGE = {
     "broker/api/remedy/* broker/api/metadata.c broker/replica/*fetch* broker/replica/read_replica*":
         cluster("forwarding follower_reads"),
     "broker/group/*": ["sim", "clients-debian", *unit("group/* fuzz/group"), *cluster("groups groups_cli")],
+    "broker/group/migration* broker/group/mixed* broker/group/embedded* broker/group/successors*":
+        jobs("upgrade", "mixed_groups"),
     "broker/server/zk_offsets* broker/replica/replica_offsets.c": jobs("kafka-all", "differential"),
     "broker/txn/*": unit("txn/* fuzz/transactions") + cluster("transactions"),
     "broker/controller/* broker/stop/*":

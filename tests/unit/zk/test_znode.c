@@ -26,7 +26,12 @@ static void a_broker_is_written_as_version_5_and_read_back(void **state)
                 {name_internal, name_ssl, host_two, 9093},
                 {name_plain, name_plain, host_one, 9092},
         };
-        struct znode_broker b = {endpoints, 2, rack, admin, 0, 0, 0, 1700000000000}, got;
+        struct znode_broker b = {.endpoints = endpoints,
+                                 .n_endpoints = 2,
+                                 .rack = rack,
+                                 .admin_endpoint = admin,
+                                 .timestamp_ms = 1700000000000},
+                            got;
         struct buf out;
 
         (void)state;
