@@ -59,16 +59,21 @@ static int16_t check_join_request(const struct group_options *o, const struct jo
                        : KAFKA_NONE;
 }
 
-/* Whether the request shares a protocol with all members. As in Kafka, that includes one that it replaces. */
-static bool is_compatible(struct group *g, const struct join_group_request *req)
+/* Whether the request shares a protocol with all members other than @old, which it replaces. */
+static bool is_compatible(struct group *g, const struct join_group_request *req,
+                          const struct classic_member *old)
 {
         if (group_size(g) == 0)
                 return true;
-        if (!wire_str_same(g->classic->protocol_type, req->protocol_type))
+        if (!g->classic || !wire_str_same(g->classic->protocol_type, req->protocol_type))
                 return false;
-        for (int32_t i = 0; i < req->protocols.n; i++)
-                if (classic_supporters(g, req->protocols.items[i].name) == group_size(g))
+        for (int32_t i = 0; i < req->protocols.n; i++) {
+                struct wire_str name = req->protocols.items[i].name;
+
+                if (classic_supporters(g, name) + (old && classic_metadata(old, name).len < 0) ==
+                    group_size(g))
                         return true;
+        }
         return false;
 }
 
@@ -96,7 +101,7 @@ static int16_t check_join(struct shard *s, struct group *g, const struct join_gr
 {
         bool invited = g && g->classic && find_named(g->classic->invited, req->member_id);
 
-        if (!is_compatible(g, req))
+        if (!is_compatible(g, req, old))
                 return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
         if (req->member_id.len > 0 && !old && !invited)
                 return KAFKA_UNKNOWN_MEMBER_ID;

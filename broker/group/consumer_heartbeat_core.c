@@ -267,8 +267,6 @@ int16_t handle_consumer_heartbeat(struct shard *s, struct group *g, struct group
                                                     : NULL;
         struct refusal refusal = check_request(p->call);
 
-        if (refusal.error == KAFKA_NONE && !g && req->member_epoch != EPOCH_JOIN)
-                refusal = (struct refusal){KAFKA_GROUP_ID_NOT_FOUND, "the group does not exist"};
         if (refusal.error == KAFKA_NONE)
                 refusal = req->member_epoch == EPOCH_JOIN ? check_joiner(s, g, req, m)
                                                           : check_member(req, m, owned);

@@ -545,18 +545,17 @@ class Differential(DifferentialCase):
             ours, _ = self.compare("AlterUserScramCredentials", 0, body)
             self.assertIn(92, [result["ErrorCode"] for result in ours["Results"]])
 
-    def test_heartbeat_to_an_unknown_group(self):
-        self.await_coordinator()
-        for epoch in (1, -1):
-            self.compare("ConsumerGroupHeartbeat", 1, {"GroupId": "absent", "MemberId": "m", "MemberEpoch": epoch})
+    def test_two_members_that_kafka_rejects_for_good_can_continue(self):
+        def errors(api, version, body):
+            return [call(broker, api, version, body)["ErrorCode"] for broker in self.both]
 
-    def test_lone_static_member_with_another_assignor(self):
         self.await_coordinator()
-        for assignor, error in (("range", 0), ("roundrobin", 23)):
-            ours, _ = self.compare("JoinGroup", 9, {
+        self.assertEqual(errors("ConsumerGroupHeartbeat", 1, {"GroupId": "absent", "MemberId": "m", "MemberEpoch": 1}),
+                         [25, 69])
+        for assignor, expected in (("range", [0, 0]), ("roundrobin", [0, 23])):
+            self.assertEqual(errors("JoinGroup", 9, {
                 "GroupId": self.topic, "SessionTimeoutMs": 600000, "RebalanceTimeoutMs": 600000, "GroupInstanceId": "i",
-                "ProtocolType": "other", "Protocols": [{"Name": assignor, "Metadata": b""}]}, lambda r: r["ErrorCode"])
-            self.assertEqual(ours["ErrorCode"], error)
+                "ProtocolType": "other", "Protocols": [{"Name": assignor, "Metadata": b""}]}), expected)
 
     def test_group_with_only_a_transactions_offsets(self):
         self.create(self.topic)

@@ -252,6 +252,11 @@ static void a_join_without_timeout_and_partitions_is_accepted(void **state)
         assert_int_equal(rig_mask(send_beat(*state, req)->assignment), ALL);
 }
 
+static void a_member_whose_group_has_expired_is_told_to_rejoin(void **state)
+{
+        assert_int_equal(beat(*state, "x", 3, 0)->error_code, KAFKA_UNKNOWN_MEMBER_ID);
+}
+
 static void without_migration_only_an_empty_group_changes_its_protocol(void **state)
 {
         const struct join_group_request join = rig_join_request(NOBODY, "instance");
@@ -294,6 +299,7 @@ int main(void)
                 rig_test(a_regex_follows_the_acls_across_moves),
                 rig_test(members_with_different_rights_keep_their_topics_in_a_move),
                 rig_test(a_join_without_timeout_and_partitions_is_accepted),
+                rig_test(a_member_whose_group_has_expired_is_told_to_rejoin),
                 rig_test(without_migration_only_an_empty_group_changes_its_protocol),
                 rig_test(a_full_group_and_an_unknown_assignor_are_rejected),
         };
