@@ -155,16 +155,27 @@ class CleanShutdown(RecoveryCase):
 class LoneLeader(RecoveryCase):
     """Broker 3 stops as the last member of the ISR, and broker 2 is eligible."""
 
-    def stop_alone(self, records):
+    def write_alone(self, records):
         for i in (1, 2):
             self.cluster[i].stop()
             self.wait_left_isr(i)
         values = [f"alone-{i}" for i in range(records)]
         if values:
             self.kcat("-P", "-X", "acks=1", text="\n".join(values) + "\n")
+        return values
+
+    def stop_alone(self, records):
+        values = self.write_alone(records)
         self.cluster[3].stop()
         self.start(2, 1)
         return values
+
+    def test_after_a_crash_it_keeps_those_records_if_it_is_back_first(self):
+        self.written += self.write_alone(50)
+        self.crash(3)
+        self.start(3, 2, 1)
+        self.cluster.wait_in_sync()
+        self.assert_complete()
 
     def test_it_is_awaited_for_the_records_that_only_it_has(self):
         self.written += self.stop_alone(50)

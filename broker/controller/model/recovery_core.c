@@ -270,12 +270,29 @@ static bool await_volumes(const struct survey *s, struct recovery *ret)
         return ret->n_awaited > 0;
 }
 
+/* The last leader has crashed, but is back with more than @intact has, which includes every committed record.
+ */
+static const struct election_replica *longer_isr_member(const struct survey *s,
+                                                        const struct election_replica *intact)
+{
+        const struct election_replica *r = best_log(s, isr_member);
+
+        if (!r || !is_electable(r) || r->draining || r->sick || !may_be_complete(s, r))
+                return NULL;
+        /* With an earlier epoch, it would be an old copy with records that were replaced since. */
+        return r->report.end_offset > intact->report.end_offset &&
+                               r->report.last_epoch >= intact->report.last_epoch
+                       ? r
+                       : NULL;
+}
+
 static void decide_safely(const struct survey *s, struct recovery *ret)
 {
         const struct election_replica *best = best_log(s, trusted);
 
         /* The last leader may hold acks=1 records that the replicas outside the ISR lack. */
-        if (best && !isr_member(s, best) && await_reports(s, isr_member, ret))
+        if (best && !isr_member(s, best) &&
+            (await_reports(s, isr_member, ret) || elect(longer_isr_member(s, best), RECOVERY_COMPARED, ret)))
                 return;
         if (elect(best, RECOVERY_TRUSTED, ret) || await_reports(s, any_replica, ret) ||
             elect(first_without_reports(s, isr_member), RECOVERY_TRUSTED, ret) ||

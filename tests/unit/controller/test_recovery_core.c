@@ -52,7 +52,7 @@ static void only_the_new_leader_gets_its_current_broker_epoch_recorded(void **st
 
         (void)state;
         given(&f);
-        reports(&f, 0, LOG_UNVERIFIED, 3, 60, 0);
+        reports(&f, 0, LOG_UNVERIFIED, 3, 50, 0);
         reports(&f, 1, LOG_INTACT, 3, 50, 50);
         assert_int_equal(elected(&f), 1);
         assert_int_equal(f.out.eligibility.n, 2);
@@ -303,6 +303,22 @@ static void a_replica_that_lacks_the_records_of_a_stopping_leader_is_recorded_as
         }
 }
 
+static void a_crashed_leader_that_is_back_with_more_precedes_an_intact_replica(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        given(&f);
+        reports(&f, 1, LOG_INTACT, 3, 50, 50);
+        reports(&f, 0, LOG_UNVERIFIED, 4, 60, 0);
+        assert_int_equal(elected(&f), 0);
+        assert_false(f.out.new_history);
+        reports(&f, 0, LOG_UNVERIFIED, 2, 60, 0);
+        assert_int_equal(elected(&f), 1);
+        reports(&f, 0, LOG_DAMAGED, 4, 60, 0);
+        assert_int_equal(elected(&f), 1);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -322,6 +338,7 @@ int main(void)
                 cmocka_unit_test(a_missing_log_is_awaited_unless_another_eligible_one_may_be_complete),
                 cmocka_unit_test(
                         a_replica_that_lacks_the_records_of_a_stopping_leader_is_recorded_as_unverified),
+                cmocka_unit_test(a_crashed_leader_that_is_back_with_more_precedes_an_intact_replica),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
