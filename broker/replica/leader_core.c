@@ -432,6 +432,8 @@ static void note_gain(const struct leader *l, const struct leader_replica *r, co
         if (!r->link || r->added || r->leo == LEO_UNKNOWN || r->last_fetch_leader_leo == LEO_UNKNOWN ||
             f->offset < r->leo)
                 return;
+        if (!r->in_isr)
+                r->link->was_outside = true;
         r->link->copied += f->offset - r->leo;
         r->link->written += l->leo - r->last_fetch_leader_leo;
 }

@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #define FULL_PERCENT 80
+#define GAIN_DIVISOR 16
 /* The round trip is an estimate, so it explains at most nine tenths of a response's time. */
 #define LEAST_BUSY_DIVISOR 10
 /* With turns that take four round trips, the link is idle for only a fifth of the time. */
@@ -54,6 +55,22 @@ static int64_t slowness_of(bool was_outpaced, int64_t busy_us, int64_t length_us
         return missing_us <= 0 ? length_us : -MIN(4 * missing_us, 2 * length_us);
 }
 
+/* Over all partitions, because what the producers leave free may go to any of them. A stall or a burst must
+ * not pass for a full link, so the verdict takes a while. It also outlasts the first gains that it brings. */
+static void judge_gain(struct link *k, int64_t length_ms, int64_t limit_ms)
+{
+        bool gains = k->written < k->copied - k->copied / GAIN_DIVISOR;
+
+        k->trailing_ms =
+                MIN(MAX(k->trailing_ms + (gains ? -length_ms / 2 : length_ms), INT64_C(0)), limit_ms);
+        k->copied -= k->copied / 4;
+        k->written -= k->written / 4;
+        /* In sync it copies exactly what is written, which says nothing about its next return. */
+        if (!atomic_exchange(&k->was_outside, false))
+                k->trailing_ms = k->copied = k->written = 0;
+        k->is_trailing = k->trailing_ms > 0 && (k->trailing_ms >= limit_ms || k->is_trailing);
+}
+
 static void end_period(struct link *k, struct link_limits limits, int64_t now_us)
 {
         int64_t length_us = now_us - k->period.began_us;
@@ -69,8 +86,7 @@ static void end_period(struct link *k, struct link_limits limits, int64_t now_us
         slow_ms += slowness_of(atomic_exchange(&k->was_outpaced, false), busy_us, length_us) / 1000;
         k->slow_ms = MIN(MAX(slow_ms, INT64_C(0)), limits.lag_max_ms);
         k->is_condemned = slow_ms >= limits.lag_max_ms || (k->is_condemned && slow_ms > 0);
-        k->copied -= k->copied / 4;
-        k->written -= k->written / 4;
+        judge_gain(k, MIN(length_us, LINK_PERIOD_US) / 1000, limits.lag_max_ms / 4);
         k->period.began_us = now_us;
         k->period.busy_before_us += busy_us;
         k->period.previous_longest_us = k->period.longest_us;

@@ -25,8 +25,10 @@ struct link {
         _Atomic int64_t
                 backlog_since_ms; /* each fetch for its ISRs has found records since; 0: not the last */
 
-        /* Records that it has fetched, and that were appended meanwhile. The partitions add to them, and each
-         * period takes a quarter away. */
+        /* Set by the partitions: whether it has fetched outside an ISR in this period, the records that it
+         * has fetched, and those that were appended meanwhile. Each period takes a quarter of the records
+         * away. */
+        _Atomic bool was_outside;
         _Atomic int64_t copied, written;
 
         /* As of the last period. */
@@ -34,6 +36,8 @@ struct link {
         _Atomic bool is_full;    /* it was busy nearly all the time */
         _Atomic int64_t slow_ms; /* rises while it is full and outpaced, and falls twice as fast otherwise */
         _Atomic bool is_condemned;  /* slow_ms has reached its limit, and has not been 0 since */
+        int64_t trailing_ms;        /* rises while it is outside an ISR and does not gain on the producers */
+        _Atomic bool is_trailing;   /* that has reached its limit, and has not been 0 since */
         _Atomic int32_t turn_bytes; /* what a response must carry to make up for the distance */
 
         struct {

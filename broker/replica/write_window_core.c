@@ -104,18 +104,12 @@ void write_window_on_append(struct write_window *w, const struct leader *l, int6
                 w->rejoin.written += l->leo - first_offset;
 }
 
-static bool gains(int64_t copied, int64_t written)
-{
-        return written < copied - copied / 10;
-}
-
 static bool deserves_way(const struct leader *l, const struct leader_replica *r, const struct lap_result *lap,
                          int64_t now_ms)
 {
-        /* A steady producer that uses most of a link looks saturated too, but it leaves the rest free. After
-         * the loss of a disk, that rest may all go to other partitions. */
+        /* A steady producer that uses most of a link looks saturated too, but it leaves the rest free. */
         bool gains_alone =
-                gains(lap->copied, lap->written) || (r->link && gains(r->link->copied, r->link->written));
+                lap->written < lap->copied - lap->copied / 10 || (r->link && !r->link->is_trailing);
         /* The producers pay for twice as long as a lap takes, so that must be bounded. */
         bool is_too_far = now_ms - lap->began_ms > l->lag_max_ms;
         /* Its link is idle for a moment when it changes connections, just after it has left the ISR as slow.

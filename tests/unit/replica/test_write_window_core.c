@@ -400,11 +400,19 @@ static void a_producer_with_five_small_requests_in_flight_makes_way_too(void **s
         assert_true(leader_find_replica(&l, 3)->in_proposal);
 }
 
+static void begin_rejoin(void)
+{
+        assert_int_equal(lead(2, 500), 0);
+        while (!write_window_awaits_follower(&w) && now_ms < LAG_MAX_MS)
+                (void)run_saturated(10, FETCH_MS);
+        (void)run_saturated(10, 1000);
+        assert_true(write_window_awaits_follower(&w));
+}
+
 static void a_light_producer_does_not_wait_for_a_rejoining_follower(void **state)
 {
         (void)state;
-        assert_int_equal(lead(2, 500), 0);
-        (void)run_saturated(10, 3000);
+        begin_rejoin();
         append(100, BATCH);
         fetch(2, l.leo);
         assert_false(has_room());
@@ -416,8 +424,7 @@ static void writes_with_acks_1_do_not_shut_acks_all_out_during_a_rejoin(void **s
         int64_t admitted = 0;
 
         (void)state;
-        assert_int_equal(lead(2, 500), 0);
-        (void)run_saturated(10, 3000);
+        begin_rejoin();
         for (int round = 0; round < 50; round++, now_ms += FETCH_MS) {
                 append_unprotected(20);
                 fetch(2, l.leo);
@@ -454,6 +461,20 @@ static void producers_make_no_way_while_the_follower_gains_on_other_partitions(v
         assert_true(leader_find_replica(&l, 3)->in_proposal);
 }
 
+static void neither_a_stall_nor_its_time_in_sync_makes_a_follower_seem_to_gain_nothing(void **state)
+{
+        (void)state;
+        assert_int_equal(lead(3, 0), 0);
+        (void)run_saturated(10, 20000);
+        assert_int_equal(links_get(&links, 3)->trailing_ms, 0);
+
+        assert_int_equal(lead(2, 2500), 0);
+        (void)run_saturated(13, 6000);
+        (void)run_saturated(0, 3000);
+        assert_true(run_saturated(13, 20000) >= 20000 / FETCH_MS * 10);
+        assert_false(links_get(&links, 3)->is_trailing);
+}
+
 static void producers_make_no_way_for_a_replica_that_is_being_added_or_was_just_slow(void **state)
 {
         (void)state;
@@ -482,9 +503,7 @@ static void producers_resume_when_a_rejoining_follower_stops_or_slows_down(void 
 {
         (void)state;
         for (int64_t records = 0; records < 2; records++) {
-                assert_int_equal(lead(2, 500), 0);
-                (void)run_saturated(10, 3000);
-                assert_true(write_window_awaits_follower(&w));
+                begin_rejoin();
                 (void)run_saturated(records, records == 0 ? 1100 : 7000);
                 assert_true(run_saturated(records, 4000) >= 4000 / FETCH_MS * 10);
         }
@@ -542,6 +561,7 @@ int main(void)
                 cmocka_unit_test(a_slow_follower_leaves_only_if_writes_queue),
                 cmocka_unit_test(a_follower_that_has_stopped_outpaces_no_other),
                 cmocka_unit_test(producers_make_no_way_while_the_follower_gains_on_other_partitions),
+                cmocka_unit_test(neither_a_stall_nor_its_time_in_sync_makes_a_follower_seem_to_gain_nothing),
                 cmocka_unit_test(producers_make_no_way_for_a_replica_that_is_being_added_or_was_just_slow),
                 cmocka_unit_test(a_follower_that_has_resumed_its_session_is_not_absent),
                 cmocka_unit_test(the_verdict_on_a_link_covers_a_partition_without_a_queue),
