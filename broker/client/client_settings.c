@@ -1,6 +1,7 @@
 #include "client/client_settings.h"
 
 #include <gnutls/crypto.h>
+#include <unistr.h>
 
 #define AT(member) offsetof(struct client_settings, member)
 
@@ -221,6 +222,9 @@ static int read_jaas_file(struct reader *r, struct reason *why)
                                   "%s has no section %s; add it, set stepdown.jaas.section, or set "
                                   "sasl.jaas.config",
                                   path, sections);
+        if (u8_check((const uint8_t *)entry.data, (size_t)entry.len))
+                return reason_set(why, "%s is not UTF-8 at line %d; save it as UTF-8", path,
+                                  line_of(text, entry.data));
         assign_jaas_entry(r, entry);
         return 0;
 }

@@ -75,6 +75,8 @@ class Groups(ClusterCase):
         self.assertIn("configs alter", topics("alter", "strict", "--config", "a=b").stderr)
         c.wait_for("only that topic is below its minimum", lambda: re.findall(
             r"topic: (\S+)", topics("list", "--under-min-isr-partitions").stdout) == ["strict"] * 3)
+        self.assertEqual(set(re.findall(r"topic: (\S+)", topics("describe", "--under-min-isr-partitions").stdout)),
+                         {"strict"})
 
     def test_a_reset_changes_nothing_without_execute(self):
         link = self.group("reset")

@@ -92,6 +92,11 @@ static int ask_min_isrs(struct cluster *c, struct listing *l)
         return r;
 }
 
+static bool has_filter(const struct topics_list_options *o)
+{
+        return o->under_replicated || o->under_min_isr || o->unavailable;
+}
+
 static bool is_wanted(const struct listing *l, const struct metadata_response_topic *t,
                       const struct metadata_response_partition *p)
 {
@@ -99,7 +104,7 @@ static bool is_wanted(const struct listing *l, const struct metadata_response_to
         bool under = p->isr_nodes.n < factor_of(l, t, p);
         bool unavailable = p->leader_id < 0 || !cluster_is_live(l->m, p->leader_id);
 
-        if (!o->under_replicated && !o->under_min_isr && !o->unavailable)
+        if (!has_filter(o))
                 return true;
         return (o->under_replicated && under) || (o->unavailable && unavailable) ||
                (o->under_min_isr && (unavailable || p->isr_nodes.n < l->min_isrs[t - l->m->topics.items]));
@@ -198,10 +203,13 @@ static void print_json(const struct listing *l)
 
 static void print_topic(const struct listing *l, const struct metadata_response_topic *t)
 {
+        bool is_shown = !has_filter(l->o);
         char id[UUID_TEXT_SIZE];
 
+        for (int32_t i = 0; i < t->partitions.n && !is_shown; i++)
+                is_shown = is_wanted(l, t, &t->partitions.items[i]);
         uuid_format(&t->topic_id, id);
-        if (l->o->heading)
+        if (l->o->heading && is_shown)
                 printf("topic: %.*s\tid: %s\tpartitions: %d\treplication factor: %d\n", (int)t->name.len,
                        t->name.data, id, t->partitions.n,
                        t->partitions.n > 0 ? factor_of(l, t, &t->partitions.items[0]) : 0);

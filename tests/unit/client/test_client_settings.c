@@ -146,6 +146,8 @@ static void a_jaas_file_matters_only_without_other_credentials(void **state)
         assert_fails("security.protocol=SASL_SSL", JAAS_OPTS, "other has no section KafkaClient");
         put("other", "KafkaClient {\n A required\n a=1\n};");
         assert_fails("security.protocol=SASL_SSL", JAAS_OPTS, "other is malformed at line 4");
+        put("other", "KafkaClient { Krb5LoginModule required a=\"\xfc\"; };");
+        assert_fails("security.protocol=SASL_SSL", JAAS_OPTS, "other is not UTF-8 at line 1");
         assert_int_equal(read_settings("security.protocol=SSL", JAAS_OPTS), 0);
         assert_int_equal(read_settings("security.protocol=SASL_SSL\nsasl.jaas.config=A required;", JAAS_OPTS),
                          0);
