@@ -34,8 +34,6 @@ static size_t response_limit(const struct fetch_op *op)
 {
         size_t room = op->call.response_room ? op->call.response_room(op->call.userdata) : SIZE_MAX / 2;
 
-        if (op->turn.pause_ms > 0)
-                return MIN((size_t)op->turn.bytes, room + FOLLOWER_RESERVE_BYTES);
         return MIN(op->max_bytes, op->replica_id >= 0 ? room + FOLLOWER_RESERVE_BYTES : room);
 }
 

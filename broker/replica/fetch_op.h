@@ -45,8 +45,7 @@ struct fetch_op {
         struct fetch_part *asked; /* by topic; in a session their references and topics have moved there */
         size_t n_topics, n_asked;
         int32_t replica_id;
-        struct link *link;     /* of that follower, or NULL */
-        struct link_turn turn; /* zeroed unless it fetches only to catch up */
+        struct link *link; /* of that follower, or NULL */
         int64_t replica_epoch, min_bytes;
         size_t max_bytes;
         int32_t max_wait_ms;

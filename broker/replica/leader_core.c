@@ -445,8 +445,6 @@ static void note_speed(const struct leader *l, struct leader_replica *r, const s
         /* Producers that merely wait for their responses may have all the throughput that they want. */
         bool holds_back = r->in_isr && r->leo < l->leo && f->pressure == PRESSURE_QUEUE;
 
-        if (holds_back && r->link)
-                r->link->held_back_ms = f->now_ms;
         /* Whether the link is full is known only when its period ends. */
         if ((holds_back || was_slow) && r->link && count_faster(l, r) > 0)
                 r->link->was_outpaced = true;

@@ -9,10 +9,6 @@
 /* With turns that take four round trips, the link is idle for only a fifth of the time. */
 #define ROUND_TRIPS_PER_TURN 4
 #define NEAR_US              2000 /* less is the noise of a busy host */
-#define BACKLOG_MS           200  /* a burst ends sooner */
-#define HELD_BACK_MS         5000
-#define TURN_MS              125 /* with its pause, it fits into the wait of a fetch */
-#define PAUSE_TURNS          4
 
 struct link *links_get(struct links *all, int32_t follower_id)
 {
@@ -130,23 +126,4 @@ bool link_is_notably_slow(const struct link *k, int64_t lag_max_ms, int64_t now_
 {
         /* Only fetches end a period, so the figures of a follower that is gone stay as they were. */
         return k->slow_ms > lag_max_ms / 4 && now_ms - k->fetched_ms <= lag_max_ms;
-}
-
-void link_on_in_sync_fetch(struct link *k, bool finds_records, int64_t now_ms)
-{
-        if (!finds_records || k->backlog_since_ms == 0)
-                k->backlog_since_ms = finds_records ? now_ms : 0;
-}
-
-struct link_turn link_catch_up_turn(const struct link *k, int64_t max_bytes, int64_t now_ms)
-{
-        int64_t since_ms = k->backlog_since_ms, speed = k->speed, bytes;
-
-        /* A follower that is sometimes idle limits no producer, however long their queue is. And one whose
-         * producers do not queue may be busy only because it is distant. */
-        if (since_ms == 0 || now_ms - since_ms < BACKLOG_MS || k->held_back_ms == 0 ||
-            now_ms - k->held_back_ms > HELD_BACK_MS || speed == 0)
-                return (struct link_turn){0};
-        bytes = MIN(max_bytes, speed * TURN_MS / 1000 + 1);
-        return (struct link_turn){.pause_ms = PAUSE_TURNS * bytes * 1000 / speed, .bytes = bytes};
 }

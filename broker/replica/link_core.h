@@ -21,10 +21,6 @@ struct link {
         _Atomic int64_t busy_us;       /* in all, with overlapping responses counted once */
         _Atomic bool was_outpaced;     /* set by the partitions, and cleared with each period */
 
-        _Atomic int64_t held_back_ms; /* when producers last queued behind it; set by the partitions */
-        _Atomic int64_t
-                backlog_since_ms; /* each fetch for its ISRs has found records since; 0: not the last */
-
         /* Set by the partitions: whether it has fetched outside an ISR in this period, the records that it
          * has fetched, and those that were appended meanwhile. Each period takes a quarter of the records
          * away. */
@@ -73,16 +69,3 @@ void link_on_fetch(struct link *k, const struct link_response *previous, struct 
 
 /* Whether to tell the operator that the follower is slow. That begins well before it leaves any ISR. */
 bool link_is_notably_slow(const struct link *k, int64_t lag_max_ms, int64_t now_ms);
-
-/* A follower fetches the partitions in which it is catching up over a connection of their own, which takes
- * half of the link. While producers queue for the rest, that connection gets short turns with pauses between
- * them. */
-struct link_turn {
-        int64_t pause_ms; /* 0: there is no limit */
-        int64_t bytes;
-};
-
-/* A fetch without records for such partitions has arrived. */
-void link_on_in_sync_fetch(struct link *k, bool finds_records, int64_t now_ms);
-/* For a fetch of up to @max_bytes. */
-struct link_turn link_catch_up_turn(const struct link *k, int64_t max_bytes, int64_t now_ms);

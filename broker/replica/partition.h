@@ -276,13 +276,12 @@ struct partition_fetch_state {
         int16_t error;
         int64_t hw, log_start_offset; /* one snapshot (KAFKA-7104, 9807) */
         int64_t stable_offset;
-        int64_t bytes;        /* that a read would find */
-        bool sealed;          /* they begin in a segment that no longer grows */
-        bool cold;            /* they are probably not cached, and @bytes is only a lower bound */
-        bool is_new_replica;  /* a reassignment is adding the follower, and it is not in the ISR yet */
-        bool catches_up;      /* the follower is below the high watermark, so no producer waits for it */
-        bool unbounded;       /* uncommitted_is_unbounded(), for a follower at the high watermark */
-        enum load_state load; /* of their first ones */
+        int64_t bytes;               /* that a read would find */
+        bool sealed;                 /* they begin in a segment that no longer grows */
+        bool cold;                   /* they are probably not cached, and @bytes is only a lower bound */
+        bool is_new_replica;         /* a reassignment is adding the follower, and it is not in the ISR yet */
+        bool unbounded;              /* uncommitted_is_unbounded(), for a follower at the high watermark */
+        enum load_state load;        /* of their first ones */
         struct dir_readers *readers; /* that would load them; NULL without any */
         int64_t load_bytes;          /* of records in that load */
         int64_t most_bytes;          /* that their segment can have */

@@ -186,7 +186,6 @@ static void check_locked(struct partition *p, const struct partition_fetch *f, b
         ret->hw = p->hw;
         ret->stable_offset = partition_log_stable_offset(p->log, p->hw);
         ret->is_new_replica = is_new_replica(p, f);
-        ret->catches_up = f->replica_id >= 0 && f->offset < p->hw;
         /* Any other replica outside the ISR is missed: until it is back, the partition has none to spare. */
         ret->throttled =
                 ret->is_new_replica && atomic_load_explicit(&p->leader_throttled, memory_order_relaxed);

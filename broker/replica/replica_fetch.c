@@ -43,17 +43,15 @@ static int64_t capped_bytes(const struct fetch_part *part)
         return MIN(part->state.bytes, (int64_t)part->max_bytes);
 }
 
-/* Bytes for a replica that is not in sync, while the broker sends enough to such (KIP-73) or producers need
- * the link. They are as good as not there; the request ends its wait when some may go, not when the
- * follower's patience ends. */
+/* KIP-73: bytes for a replica that is not in sync, while the broker sends enough to such. They are as good as
+ * not there; the request ends its wait when some may go, not when the follower's patience ends. */
 static bool held_back(struct fetch_op *op, const struct fetch_part *part)
 {
-        int64_t ms = part->state.catches_up ? op->turn.pause_ms : 0;
+        int64_t ms;
 
-        if (part->state.bytes == 0)
+        if (!part->state.throttled || part->state.bytes == 0)
                 return false;
-        if (part->state.throttled)
-                ms = MAX(ms, throttle_wait_ms(&op->m->throttles[THROTTLE_LEADER], capped_bytes(part)));
+        ms = throttle_wait_ms(&op->m->throttles[THROTTLE_LEADER], capped_bytes(part));
         if (ms > 0)
                 op->throttled_ms = MIN(op->throttled_ms, ms);
         return ms > 0;
@@ -141,8 +139,7 @@ static bool is_satisfied_by(struct fetch_op *op, const struct purgatory_key *hin
  * with them. */
 static void note_move(struct fetch_op *op, const struct fetch_part *part)
 {
-        if (op->replica_id >= 0 && op->session && op->tell_ms == 0 && op->turn.pause_ms == 0 &&
-            fetch_session_has_moved(part))
+        if (op->replica_id >= 0 && op->session && op->tell_ms == 0 && fetch_session_has_moved(part))
                 op->tell_ms = clock_mono_ms() +
                               (op->m->options.selects_replicas ? TELL_READ_REPLICA_MS : TELL_FOLLOWER_MS);
 }
@@ -400,22 +397,6 @@ static void perform_effects(struct fetch_op *op)
         purgatory_wake(&later);
 }
 
-static void take_turn(struct fetch_op *op, int64_t now_ms)
-{
-        bool catches_up = false, is_awaited = false;
-
-        for (size_t i = 0; i < op->n_parts; i++) {
-                const struct partition_fetch_state *s = &op->parts[i]->state;
-
-                catches_up |= s->bytes > 0 && s->catches_up;
-                is_awaited |= s->bytes > 0 && !s->catches_up;
-        }
-        if (catches_up && !is_awaited)
-                op->turn = link_catch_up_turn(op->link, (int64_t)op->max_bytes, now_ms);
-        else if (!catches_up)
-                link_on_in_sync_fetch(op->link, is_awaited, now_ms);
-}
-
 /* true: there is a reason not to wait. */
 static bool begin_all(struct fetch_op *op)
 {
@@ -432,12 +413,8 @@ static bool begin_all(struct fetch_op *op)
                 }
                 part->fetch.draining = draining;
                 partition_fetch_begin(part->p, &part->fetch, lease, now_ms, &part->state, &part->effects);
-        }
-        if (op->link)
-                take_turn(op, now_ms);
-        for (size_t i = 0; i < op->n_parts; i++) {
-                answer |= must_answer(op, op->parts[i]);
-                bytes += ready_bytes(op, op->parts[i]);
+                answer |= must_answer(op, part);
+                bytes += ready_bytes(op, part);
         }
         if (op->replica_id >= 0)
                 perform_effects(op);

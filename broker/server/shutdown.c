@@ -80,8 +80,11 @@ static void tell_consequences(struct server *s, int32_t left)
                      "min.insync.replicas reject acks=all until a replica returns",
                      SL_STR("holder", s->slot_holder), SL_INT("below_min_isr", s->isr_needed),
                      SL_INT("leaders_left", left));
-        (void)snprintf(why, sizeof(why), "%d partitions are below min.insync.replicas without it%s%s",
-                       s->isr_needed, s->slot_holder[0] ? "; not back: " : "", s->slot_holder);
+        if (s->isr_needed == 0)
+                (void)snprintf(why, sizeof(why), "not back: %s", s->slot_holder);
+        else
+                (void)snprintf(why, sizeof(why), "%d partitions are below min.insync.replicas without it%s%s",
+                               s->isr_needed, s->slot_holder[0] ? "; not back: " : "", s->slot_holder);
         handover_record_consequence(&s->handover, why);
 }
 

@@ -5,7 +5,6 @@ import subprocess
 import unittest
 
 import cluster as c
-import kafka_wire as k
 import network
 import test_broken_links
 from harness import PATIENT
@@ -61,31 +60,6 @@ class Distance(FlowCase):
         with network.delaying(self.third, self.cluster.brokers, 150):
             self.produce(1, settings=["batch.size=40000"])
             c.wait_for("it has copied what would take four minutes in turns", has_copied, 120, 0.3)
-
-
-class CatchUp(FlowCase):
-    config = {**PATIENT, "broker.health.timeout.ms": 60000, "replica.lag.time.max.ms": 120000}
-
-    def test_a_partition_that_is_catching_up_leaves_most_of_the_link_to_those_in_sync(self):
-        def sizes():
-            return [self.third.log_bytes(topic) for topic in (self.topic, "backlog")]
-
-        self.place("backlog", [[self.leader.id, self.third.id]], 1)
-        self.create([self.leader, self.third], min_isr=1)
-        self.third.stop()
-        batch = k.batch([b"x" * 100000])
-        with Link(self.leader, 120) as link:
-            for _ in range(1000):
-                self.assertEqual(link.produce("backlog", batch, acks=1)["error"], 0)
-        with network.slowing([self.leader], 2 * 10**6, [self.third]):
-            self.third.start()
-            c.wait_for("it is in sync in the other topic", lambda: len(self.isr()) == 2)
-            self.produce(1)
-            c.wait_for("the producer has a queue", lambda: self.committed() > 5000, 120, 0.3)
-            before = sizes()
-            c.wait_for("the backlog shrinks", lambda: sizes()[1] > before[1] + 4 * 10**6, 120, 0.3)
-            in_sync, backlog = (now - then for now, then in zip(sizes(), before, strict=True))
-        self.assertGreater(in_sync, 1.7 * backlog)
 
 
 class Throttle(FlowCase):

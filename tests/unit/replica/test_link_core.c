@@ -144,24 +144,6 @@ static void each_follower_has_its_own_entry_until_the_table_is_full(void **)
         assert_null(links_get(&all, INT32_MAX));
 }
 
-static void catching_up_pauses_only_while_producers_queue_behind_a_lasting_backlog(void **)
-{
-        struct link k = {.speed = 8 * MB};
-
-        link_on_in_sync_fetch(&k, true, 10000);
-        assert_int_equal(link_catch_up_turn(&k, 10 * MB, 11000).pause_ms, 0);
-        k.held_back_ms = 10000;
-        assert_int_equal(link_catch_up_turn(&k, 10 * MB, 10100).pause_ms, 0);
-        link_on_in_sync_fetch(&k, true, 10900);
-        assert_int_equal(link_catch_up_turn(&k, 10 * MB, 11000).pause_ms, 500);
-        assert_in_range(link_catch_up_turn(&k, 10 * MB, 11000).bytes, MB, MB + 1);
-        k.speed = 1000 * MB;
-        assert_int_equal(link_catch_up_turn(&k, 10 * MB, 11000).pause_ms, 40);
-        assert_int_equal(link_catch_up_turn(&k, 10 * MB, 16000).pause_ms, 0);
-        link_on_in_sync_fetch(&k, false, 11000);
-        assert_int_equal(link_catch_up_turn(&k, 10 * MB, 11500).pause_ms, 0);
-}
-
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -174,7 +156,6 @@ int main(void)
                 cmocka_unit_test(a_short_pause_costs_a_slow_follower_no_more_than_its_period),
                 cmocka_unit_test(an_absence_is_no_slowness),
                 cmocka_unit_test(each_follower_has_its_own_entry_until_the_table_is_full),
-                cmocka_unit_test(catching_up_pauses_only_while_producers_queue_behind_a_lasting_backlog),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
