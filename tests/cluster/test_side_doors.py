@@ -27,6 +27,13 @@ def anonymous(port, method, path, headers=None):
         connection.close()
 
 
+def is_ready(port):
+    try:
+        return anonymous(port, "GET", "/readyz")[0] == 200
+    except ConnectionRefusedError:
+        return False
+
+
 class SideDoors(PageChecks, ClusterCase):
     sidecars = False
     config = PATIENT | {"authorizer.class.name": "AclAuthorizer", "super.users": "User:ANONYMOUS",
@@ -65,8 +72,7 @@ class SideDoors(PageChecks, ClusterCase):
         broker, port = self.cluster[1], c.free_port()
         broker.configure_sidecar({"http.listener": f"127.0.0.1:{port}"})
         broker.start_sidecar()
-        c.wait_for("the sidecar listens", (broker.dir / "sidecar.sock").exists)
-        c.wait_for("it reads the broker's state", lambda: anonymous(port, "GET", "/readyz")[0] == 200)
+        c.wait_for("it listens, and reads the broker's state", lambda: is_ready(port))
         self.walk(port)
         self.assertEqual(anonymous(port, "GET", "/status", broker.credentials())[0], 200)
 

@@ -260,7 +260,7 @@ static int read_acl(struct reader *rd, json_t *entry)
                 ?: read_flag(rd, entry, "cluster", &is_cluster) ?: read_flag(rd, entry, "prefixed", &is_prefixed)
                 ?: read_flag(rd, entry, "deny", &denies);
 
-        if (r < 0)
+        if (r != 0)
                 return r;
         names[ACL_CLUSTER] = is_cluster ? ACL_CLUSTER_NAME : NULL;
         if (!principal || !strchr(principal, ':') || !operations || !operations[strspn(operations, ", ")] ||

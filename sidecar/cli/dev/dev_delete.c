@@ -24,10 +24,10 @@ static int delete_tree(int parent_fd, const char *name)
         d = fd >= 0 ? fdopendir(fd) : NULL;
         if (!d)
                 return -errno;
-        (void)TAKE_FD(fd); /* closedir() closes it */
         for (const struct dirent *e; r == 0 && (e = readdir(d));)
                 if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0)
-                        r = delete_tree(dirfd(d), e->d_name);
+                        r = delete_tree(fd, e->d_name);
+        (void)TAKE_FD(fd); /* closedir() closes it */
         (void)closedir(d);
         return r == 0 && unlinkat(parent_fd, name, AT_REMOVEDIR) < 0 ? -errno : r;
 }
