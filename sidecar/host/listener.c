@@ -24,14 +24,16 @@ static bool has_descriptor(int64_t pid, const char *inode)
         char path[64], wanted[64], target[64];
         bool found = false;
         DIR *dir;
+        int fd;
 
         (void)snprintf(path, sizeof(path), "/proc/%" PRId64 "/fd", pid);
         (void)snprintf(wanted, sizeof(wanted), "socket:[%s]", inode);
         dir = opendir(path);
         if (!dir)
                 return false;
-        for (const struct dirent *e; !found && (e = readdir(dir));) {
-                ssize_t len = readlinkat(dirfd(dir), e->d_name, target, sizeof(target));
+        fd = dirfd(dir);
+        for (const struct dirent *e; fd >= 0 && !found && (e = readdir(dir));) {
+                ssize_t len = readlinkat(fd, e->d_name, target, sizeof(target));
 
                 found = len == (ssize_t)strlen(wanted) && memcmp(target, wanted, (size_t)len) == 0;
         }

@@ -341,7 +341,10 @@ static void every_scenario_ends_as_stated(void **state)
         char line[256];
 
         (void)state;
-        assert_non_null(f);
+        if (!f) {
+                fail_msg("cannot open %s", file);
+                return;
+        }
         for (line_number = 1; fgets(line, sizeof(line), f); line_number++)
                 run_line(line);
         assert_int_equal(fclose(f), 0);
