@@ -20,7 +20,8 @@ static void as_index(const uint8_t *data, size_t size)
         char path[4096];
 
         (void)snprintf(dir, sizeof(dir), "%s/stepdown-fuzz-txn-XXXXXX", memory_dir());
-        FUZZ_CHECK(mkdtemp(dir) && segment_new(dir, &gone, 0, 0, 4096, &s) == 0 && s);
+        FUZZ_CHECK(mkdtemp(dir));
+        FUZZ_CHECK(segment_new(dir, &gone, 0, 0, 4096, &s) == 0);
         FUZZ_CHECK(segment_own_path(s, SEGMENT_SUFFIX_TXNINDEX, path) == 0 &&
                    checkpoint_replace_unsynced(path, data, size) == 0);
         FUZZ_CHECK(segment_own_path(s, SEGMENT_SUFFIX_LOG, path) == 0 &&
