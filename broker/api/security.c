@@ -1,7 +1,7 @@
 /* The ACL, SCRAM credential and quota APIs, which any broker serves on its security thread. */
 #include "api/guards.h"
 
-#include "replica/metadata_cache.h"
+#include "group/successors.h"
 #include "security/store.h"
 #include "wire/create_acls.h"
 
@@ -40,14 +40,10 @@ static bool creates_two_phase_commit(const struct api_request *r)
 
 static bool may_have_old_broker(struct api_request *r)
 {
-        int32_t n = metadata_cache_brokers(r->api->env.metadata, NULL, 0);
-        struct metadata_broker *live = arena_alloc(&r->arena, (size_t)n + 1, sizeof(*live));
+        cleanup_with(successors_done) struct mixing_brokers able = {};
 
-        if (!live || n == 0 || metadata_cache_brokers(r->api->env.metadata, live, n) != n)
-                return true;
-        while (n > 0 && live[n - 1].is_after_0_8)
-                n--;
-        return n > 0;
+        /* Before the controller's first report, no broker is known to be new. */
+        return successors_observe(&able, r->api->env.metadata) >= 0 || !able.ids || map_count(able.ids) == 0;
 }
 
 void api_handle_acls(struct api_request *r)

@@ -1,5 +1,5 @@
 /* Which brokers could take over a group with members of both protocols. Release 0.8 and Kafka 3.9 would
- * reject its classic members, which is fatal for them. Only for the coordinator's thread.
+ * reject its classic members, which is fatal for them. Not thread-safe.
  *
  * The controller reports the ability of live brokers. An offline broker is judged by its last report since
  * this process started, so that a restart or a crash of one broker does not delay a deployment. */

@@ -163,20 +163,33 @@ static const char *operations_problem(const struct alter_client_quotas_request_e
 }
 
 /* Neither of two entries for one entity is applied, because clients keep one result per entity. */
-static bool is_repeated(const struct alter_client_quotas_request *req, const struct quota_entity *e)
+static int reject_repeated(const struct alter_client_quotas_request *req,
+                           struct alter_client_quotas_response *res)
 {
-        int32_t n = 0;
+        cleanup_with(map_freep) struct map *results = map_new();
 
+        if (!results)
+                return -ENOMEM;
         for (int32_t i = 0; i < req->entries.n; i++) {
-                struct quota_entity other = {0};
-                bool same = !read_entity(&req->entries.items[i], &other);
+                struct alter_client_quotas_response_entry *out = &res->entries.items[i], *first;
+                cleanup_with(buf_donep) struct buf key;
+                struct quota_entity e = {0};
 
-                for (int type = 0; same && type < N_QUOTA_TYPES; type++)
-                        same = other.names[type].len == e->names[type].len &&
-                               (e->names[type].len <= 0 || wire_str_same(other.names[type], e->names[type]));
-                n += same;
+                buf_init(&key, SIZE_MAX);
+                if (read_entity(&req->entries.items[i], &e))
+                        continue;
+                for (const struct wire_str *name = e.names; name < e.names + N_QUOTA_TYPES; name++)
+                        if (buf_printf(&key, "%d:%.*s", (int)name->len, (int)MAX(name->len, 0),
+                                       name->data ?: "") < 0)
+                                return -ENOMEM;
+                first = map_get(results, key.data, key.len);
+                if (first)
+                        first->error_message = out->error_message =
+                                wire_str("a request may name an entity only once");
+                else if (map_put(results, key.data, key.len, out) < 0)
+                        return -ENOMEM;
         }
-        return n > 1;
+        return 0;
 }
 
 int quotas_list_results(const struct alter_client_quotas_request *req, int16_t error, struct arena *a,
@@ -199,6 +212,8 @@ int quotas_alter(struct zk_admin *z, struct between_writes keep_up,
 {
         int r = quotas_list_results(req, KAFKA_INVALID_REQUEST, a, res);
 
+        if (r == 0 && req->entries.n <= ENTRIES_MAX)
+                r = reject_repeated(req, res);
         for (int32_t i = 0; r == 0 && i < req->entries.n; i++) {
                 const struct alter_client_quotas_request_entry *change = &req->entries.items[i];
                 struct alter_client_quotas_response_entry *out = &res->entries.items[i];
@@ -207,9 +222,9 @@ int quotas_alter(struct zk_admin *z, struct between_writes keep_up,
                                               ? "change at most 1000 entities per request"
                                               : read_entity(change, &entity);
 
-                if (!problem)
-                        problem = is_repeated(req, &entity) ? "a request may name an entity only once"
-                                                            : operations_problem(change, &entity);
+                if (out->error_message.len > 0)
+                        continue;
+                problem = problem ?: operations_problem(change, &entity);
                 out->error_message = wire_str(problem);
                 if (!problem)
                         out->error_code =
