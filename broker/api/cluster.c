@@ -43,7 +43,7 @@ static void on_shut_down(const struct controller_shutdown_result *got, void *use
 {
         struct api_request *r = userdata;
         struct controlled_shutdown_response *res = api_response_new(r);
-        struct controlled_shutdown_partition *items;
+        struct controlled_shutdown_response_remaining_partition *items;
 
         items = arena_alloc(&r->arena, got->n + 1, sizeof(*items));
         if (!res || !items) {
@@ -74,9 +74,7 @@ void api_handle_controlled_shutdown(struct api_request *r)
                                               .wait_ms = MAX(req->slot_wait_ms, 0),
                                               .follows = req->follows,
                                               .restarting = req->restarting,
-                                              .leaving = req->leaving,
-                                              .uncopied = req->uncopied.items,
-                                              .n_uncopied = (size_t)MAX(req->uncopied.n, 0)};
+                                              .leaving = req->leaving};
 
         controller_controlled_shutdown(r->api->env.controller, &q, on_shut_down, r);
 }

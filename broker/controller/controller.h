@@ -249,7 +249,6 @@ void controller_demotion(struct controller *c, enum demotion_op op, const struct
  * it answers when the first whole pass over what is led and followed has ended, with what is still led then
  * (R25); later, but not much, while the broker is needed in ISRs (D4). Errors as above and
  * STALE_BROKER_EPOCH. */
-struct controlled_shutdown_partition;
 struct controller_shutdown {
         int32_t broker_id;
         int64_t broker_epoch;
@@ -260,9 +259,6 @@ struct controller_shutdown {
         bool leaving; /* it stops in any case: it gets the slot beside whoever holds it, so that leadership is
                          handed over first, and only its end waits */
         bool restarting; /* STOP_INTENT_RESTART */
-        /* See last_records_list(). The items must live until the response. */
-        const struct controlled_shutdown_partition *uncopied;
-        size_t n_uncopied;
 };
 struct controller_partition {
         const char *topic;

@@ -1,19 +1,14 @@
-/* The acknowledged records that only a stopping leader has. Control thread.
+/* A broker's part in a cluster shutdown (controller/drain/shutdown_copy.h). Control thread.
  *
- * While the cluster stops (controller/drain/shutdown_copy.h), leaders treat every write as if it had
- * acks=all. The unprotected records (transfer_core.h) are then a fixed set, so a count of zero stays true
- * until the shutdown ends. */
+ * While the cluster stops, leaders treat every write as if it had acks=all. The unprotected records
+ * (transfer_core.h) are then a fixed set, so a count of zero stays true until the shutdown ends. */
 #pragma once
 
 #include "replica/replica_manager.h"
-#include "wire/controlled_shutdown.h"
 
 /* Begins, continues or ends the shutdown. *ret_uncopied: the unprotected records that followers still lack,
  * or -1 without @cluster_stops. -ENOMEM. */
 int last_records_update(struct replica_manager *m, bool cluster_stops, int64_t *ret_uncopied) must_check;
-/* Fills req->uncopied, in @a, with the partitions for which transfer_exceeds_eligible() holds. -ENOMEM. */
-int last_records_list(struct replica_manager *m, struct arena *a, struct controlled_shutdown_request *req)
-        must_check;
 /* Whether the controller has announced a shutdown. Apache Kafka's never does. */
 bool last_records_are_counted(struct replica_manager *m);
 /* An upper bound of the unprotected records that this process had acknowledged, and the next leader lacked,

@@ -177,6 +177,41 @@ static void maybe_advance_hw(struct leader *l, int64_t now_ms, struct leader_eff
         leader_check(l);
 }
 
+/* --- proposals --- */
+
+/* Eligible replicas outside the ISR exist only below the minimum, and have everything up to the high
+ * watermark. */
+static bool has_uncopied(const struct leader *l)
+{
+        return l->unprotected_end > l->hw && leader_isr_size(l) < leader_effective_min_isr(l);
+}
+
+bool leader_owes_uncopied(const struct leader *l)
+{
+        return !l->has_recorded_uncopied && has_uncopied(l);
+}
+
+/* A proposal says the same each time it is sent: who has registered anew meanwhile may have lost the log that
+ * it was made for, and is to be refused (KAFKA-15221). */
+static void propose(struct leader *l, struct leader_effects *ret)
+{
+        for (int32_t i = 0; i < l->n_replicas; i++)
+                l->replicas[i].proposed_epoch = l->replicas[i].broker_epoch;
+        l->proposes_uncopied = has_uncopied(l);
+        l->proposal++;
+        set_isr_state(l, ISR_PROPOSED);
+        ret->propose = true;
+}
+
+static void report_uncopied(struct leader *l, struct leader_effects *ret)
+{
+        if (l->isr_state != ISR_STEADY || !leader_owes_uncopied(l))
+                return;
+        for (int32_t i = 0; i < l->n_replicas; i++)
+                l->replicas[i].in_proposal = l->replicas[i].in_isr;
+        propose(l, ret);
+}
+
 /* --- life --- */
 
 static struct leader_replica *add_replica(struct leader_replica *replicas, int32_t *n, int32_t id)
@@ -257,11 +292,13 @@ int leader_begin(struct leader *l, const struct leader_start *s, struct leader_e
                 .synced = s->synced,
                 .syncs_alone = s->syncs_alone,
                 .durable_end = s->leo,
+                .unprotected_end = s->was_leader ? l->unprotected_end : 0,
                 .proposal = l->proposal + 1, /* answers to the old epoch's proposals match nothing */
                 .replicas = replicas,
                 .n_replicas = n,
         };
         maybe_advance_hw(l, s->now_ms, ret); /* KAFKA-420: with ISR = {self} nothing else would move it */
+        report_uncopied(l, ret); /* again, because another kind of controller may have written this state */
         return 0;
 }
 
@@ -271,18 +308,7 @@ void leader_done(struct leader *l)
         *l = (struct leader){.proposal = l->proposal};
 }
 
-/* --- proposals --- */
-
-/* A proposal says the same each time it is sent: who has registered anew meanwhile may have lost the log that
- * it was made for, and is to be refused (KAFKA-15221). */
-static void propose(struct leader *l, struct leader_effects *ret)
-{
-        for (int32_t i = 0; i < l->n_replicas; i++)
-                l->replicas[i].proposed_epoch = l->replicas[i].broker_epoch;
-        l->proposal++;
-        set_isr_state(l, ISR_PROPOSED);
-        ret->propose = true;
-}
+/* --- changes of the ISR --- */
 
 /* Below the minimum the high watermark stands still, so it says nothing about records with acks=1. */
 static bool trails_frozen_hw(const struct leader *l, const struct leader_replica *r, int64_t now_ms)
@@ -385,6 +411,12 @@ void leader_on_append(struct leader *l, int64_t leo, int64_t now_ms, struct lead
          * the same follower in each of them. */
         if (has_absentee)
                 remove_stuck(l, now_ms, ret);
+}
+
+void leader_on_unprotected_append(struct leader *l, struct leader_effects *ret)
+{
+        l->unprotected_end = l->leo;
+        report_uncopied(l, ret);
 }
 
 void leader_on_sync(struct leader *l, int64_t offset, int64_t now_ms, struct leader_effects *ret)
@@ -562,6 +594,8 @@ void leader_set_min_isr(struct leader *l, int32_t min_isr, int64_t now_ms, struc
         *ret = (struct leader_effects){0};
         l->min_isr = min_isr;
         maybe_advance_hw(l, now_ms, ret);
+        l->has_recorded_uncopied &= has_uncopied(l);
+        report_uncopied(l, ret);
 }
 
 /* --- the controller's answer --- */
@@ -614,6 +648,7 @@ static void commit_isr(struct leader *l, const struct leader_isr_result *a)
         }
         l->partition_epoch = a->partition_epoch;
         l->durable_end = l->leo;
+        l->has_recorded_uncopied = l->proposes_uncopied && has_uncopied(l);
 }
 
 /* A committed ISR is adopted as it was answered, also when it isn't ours: the controller's state is the
@@ -646,4 +681,5 @@ void leader_on_isr_result(struct leader *l, const struct leader_isr_result *a, s
                 ret->retry = true;
                 break;
         }
+        report_uncopied(l, ret);
 }

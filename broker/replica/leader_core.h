@@ -55,6 +55,10 @@ struct leader {
         bool syncs_alone; /* as the only member of the ISR, it syncs up to `durable_end` before it commits */
         int64_t durable_end; /* behind the last record that may have been written with acks=all; the caller
                                 raises it before each such append */
+        int64_t unprotected_end; /* behind the last record that this leader has appended with acks=0 or acks=1
+                                  */
+        bool proposes_uncopied;  /* the proposal in flight says that only the ISR may have such records */
+        bool has_recorded_uncopied; /* the partition state says so */
         enum isr_state isr_state;
         uint32_t proposal; /* number of the latest one; answers to others are stale */
         struct leader_replica *replicas;
@@ -87,6 +91,13 @@ int leader_begin(struct leader *l, const struct leader_start *s, struct leader_e
 void leader_done(struct leader *l);
 
 void leader_on_append(struct leader *l, int64_t leo, int64_t now_ms, struct leader_effects *ret);
+
+/* The last append had acks=0 or acks=1. Adds to the effects of leader_on_append(). */
+void leader_on_unprotected_append(struct leader *l, struct leader_effects *ret);
+/* Whether acks=1 must wait for the controller. Below min.insync.replicas, it could otherwise replace this
+ * leader with an eligible replica that lacks the records. A proposal, if need be of the same ISR, tells it
+ * not to. */
+bool leader_owes_uncopied(const struct leader *l);
 
 /* Whether the high watermark waits for a sync because no follower is in the ISR. */
 bool leader_awaits_lone_sync(const struct leader *l);

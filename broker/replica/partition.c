@@ -519,6 +519,8 @@ void partition_append_locked(struct partition *p, log_append_fn *append, uint8_t
         if (!ret->is_unprotected)
                 p->leader.durable_end = ret->required_offset;
         leader_on_append(&p->leader, partition_log_end_offset(p->log), clock_mono_ms(), &e);
+        if (ret->is_unprotected)
+                leader_on_unprotected_append(&p->leader, &e);
         write_window_on_append(&p->window, &p->leader, p->env->window_bytes, ret->base_offset, (int64_t)len,
                                !ret->is_unprotected);
         partition_take_effects(p, &e, effects);
@@ -634,6 +636,7 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
                         note_failed_append(p, ret->error, data, len);
                 else if (acks != -1)
                         transfer_on_unprotected_append(&p->transfer, ret->required_offset);
+                ret->awaits_controller = leader_owes_uncopied(&p->leader);
         }
         if (ret->error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER)
                 ret->error = judge_gap(p);

@@ -199,6 +199,7 @@ struct partition_append {
         int64_t append_time_ms; /* of every record, where the topic says so; else -1 */
         bool is_unprotected;    /* written with acks=0 or acks=1; partition_append_locked() reads it */
         bool syncs;             /* with acks=1: partition_leader_ack_state() is to be waited for */
+        bool awaits_controller; /* likewise: see leader_owes_uncopied() */
         bool transfers;  /* with acks=0 and acks=1: the same, because leadership is being transferred */
         bool sealed;     /* rejected for that reason: see partition_sealed_until_ms() */
         bool replicates; /* with acks=1: partition_ack_state() instead, because there is no lease */
@@ -351,8 +352,9 @@ struct partition_proposal {
         struct {
                 int32_t id;
                 int64_t broker_epoch;
-        } * isr; /* in the arena */
+        } *isr; /* in the arena */
         int32_t n_isr;
+        bool has_uncopied;
 };
 /* 1: there is one to send; 0: not (any more); -ENOMEM. */
 int partition_isr_proposal(struct partition *p, int64_t own_broker_epoch, struct arena *a,

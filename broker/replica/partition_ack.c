@@ -49,6 +49,7 @@ static bool leader_may_ack(const struct partition *p, int64_t required_offset, b
         if (!lease)
                 return p->hw >= required_offset;
         return (!p->leader.syncs || p->leader.synced >= required_offset) &&
+               !leader_owes_uncopied(&p->leader) &&
                transfer_may_ack(&p->transfer, &p->leader, required_offset);
 }
 

@@ -28,6 +28,7 @@ static int copy_proposal(const struct partition *p, int64_t own_broker_epoch, st
                 ret->isr[n++].broker_epoch = r->id == l->self ? own_broker_epoch : r->proposed_epoch;
         }
         ret->n_isr = n;
+        ret->has_uncopied = l->proposes_uncopied;
         ret->topic_id = p->topic_id;
         ret->number = l->proposal;
         ret->leader_epoch = l->epoch;

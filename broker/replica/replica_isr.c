@@ -143,6 +143,7 @@ static int fill_partition(struct isr_batch *b, const struct isr_entry *e,
         to->partition_index = e->p->index;
         to->leader_epoch = e->proposal.leader_epoch;
         to->partition_epoch = e->proposal.partition_epoch;
+        to->has_uncopied = e->proposal.has_uncopied;
         to->new_isr_with_epochs.items =
                 WIRE_NEW(&b->arena, alter_partition_request_new_isr_with_epoch, (size_t)e->proposal.n_isr);
         if (!to->new_isr_with_epochs.items)

@@ -449,7 +449,8 @@ static void append_one(struct produce_op *op, struct produce_status *s,
         s->required_offset = a.required_offset;
         s->replicates = op->acks == -1 || (op->acks == 1 && a.replicates);
         op->replicates |= s->replicates;
-        s->pending = a.error == KAFKA_NONE && (s->replicates || a.transfers || (op->acks == 1 && a.syncs));
+        s->pending = a.error == KAFKA_NONE &&
+                     (s->replicates || a.transfers || (op->acks == 1 && (a.syncs || a.awaits_controller)));
         s->sealed = a.sealed;
         if (s->pending || s->sealed)
                 op->waits[op->n_waits++].key = &s->p->produce_key;

@@ -52,5 +52,3 @@ bool transfer_may_ack(const struct transfer *t, const struct leader *l, int64_t 
 #define SUCCESSOR_ANNOUNCED (-2) /* the controller has not named the next leader again */
 /* An upper bound of the unprotected records that are lost if leadership passes to @successor now. */
 int64_t transfer_abandoned(const struct transfer *t, const struct leader *l, int32_t successor);
-/* Whether an eligible replica outside the ISR may lack unprotected records. */
-bool transfer_exceeds_eligible(const struct transfer *t, const struct leader *l);

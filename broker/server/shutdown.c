@@ -295,7 +295,6 @@ static void on_answer(int r, const void *response, struct arena *arena, void *us
 
 static void try_handover(struct server *s)
 {
-        cleanup_with(arena_donep) struct arena a = {0};
         struct controlled_shutdown_request req;
         cleanup_with(freep) struct shutdown_call *c = malloc(sizeof(*c));
         const struct wire_api *api = wire_api_find(KEY_CONTROLLED_SHUTDOWN);
@@ -311,8 +310,7 @@ static void try_handover(struct server *s)
         req.follows = true;
         req.restarting = s->restarting;
         req.leaving = s->leaving = loop_now_ms(s->control_loop) >= s->leaving_at_ms;
-        arena_init(&a, 0);
-        if (c && last_records_list(s->replicas, &a, &req) >= 0) {
+        if (c) {
                 *c = (struct shutdown_call){
                         .server = s, .attempt = s->attempt, .began_ms = loop_now_ms(s->control_loop)};
                 s->attempt_in_flight = true;

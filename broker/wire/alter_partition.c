@@ -16,6 +16,7 @@ static const struct wire_field alter_partition_request_partition_fields[] = {
                  alter_partition_request_new_isr_with_epoch, 3, LAST),
         FIELD(alter_partition_request_partition, leader_recovery_state, INT8, 1, LAST),
         FIELD(alter_partition_request_partition, partition_epoch, INT32, 0, LAST),
+        FIELD(alter_partition_request_partition, has_uncopied, BOOL, 0, LAST, TAG(7300), IGNORABLE),
 };
 const struct wire_struct alter_partition_request_partition_wire =
         STRUCT_TABLE(alter_partition_request_partition);

@@ -15,6 +15,7 @@ struct alter_partition_request_partition {
         WIRE_ARRAY(struct alter_partition_request_new_isr_with_epoch) new_isr_with_epochs; /* v3+ */
         int8_t leader_recovery_state;                                                      /* v1+ */
         int32_t partition_epoch;
+        bool has_uncopied; /* Stepdown's tagged field: see leader_owes_uncopied() */
 };
 
 struct alter_partition_request_topic {

@@ -5,11 +5,6 @@
 
 #include "wire/codec.h"
 
-struct controlled_shutdown_partition {
-        struct wire_str topic_name;
-        int32_t partition_index;
-};
-
 struct controlled_shutdown_request {
         int32_t broker_id;
         int64_t broker_epoch; /* v2+, default -1 */
@@ -18,14 +13,18 @@ struct controlled_shutdown_request {
                        */
         bool leaving; /* ours, v3+, default false: it stops in any case, whoever holds the slot */
         bool restarting; /* ours, v3+, default false: systemd will start it again */
-        WIRE_ARRAY(struct controlled_shutdown_partition) uncopied; /* Stepdown's, v3+: last_records_list() */
 };
 
 extern const struct wire_message controlled_shutdown_request_wire;
 
+struct controlled_shutdown_response_remaining_partition {
+        struct wire_str topic_name;
+        int32_t partition_index;
+};
+
 struct controlled_shutdown_response {
         int16_t error_code;
-        WIRE_ARRAY(struct controlled_shutdown_partition) remaining_partitions;
+        WIRE_ARRAY(struct controlled_shutdown_response_remaining_partition) remaining_partitions;
         struct wire_str slot_holder; /* ours, v3+, null: who else holds the drain slot, for people */
         int32_t isr_needed;   /* ours, v3+, default 0: partitions below min.insync.replicas when it ends */
         int32_t forced_moves; /* Stepdown's, v3+, default 0, as is the next: see struct forced_moves */
@@ -33,5 +32,5 @@ struct controlled_shutdown_response {
         struct wire_str gap; /* Stepdown's, v3+, null: the ruling has none, or the controller is older */
 };
 
-extern const struct wire_struct controlled_shutdown_partition_wire;
+extern const struct wire_struct controlled_shutdown_response_remaining_partition_wire;
 extern const struct wire_message controlled_shutdown_response_wire;

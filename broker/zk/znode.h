@@ -119,11 +119,14 @@ void znode_topic_done(struct znode_topic *t);
 /* Epochs count up from here; one that somebody wrote and that has no room for it is no epoch. */
 #define ZNODE_MAX_EPOCH  (INT32_MAX / 2)
 #define ZNODE_STATE_SIZE (256 + ZNODE_MAX_REPLICAS * (12 + 36))
-/* Stepdown's own keys "eligible" and "unclean_epoch". Other controllers ignore them and drop them with their
- * next write, so they never describe another ISR than the one beside them. Malformed ones are read as absent.
+/* Stepdown's own keys "eligible", "uncopied" and "unclean_epoch". Other controllers ignore them and drop them
+ * with their next write, so they never describe another ISR than the one beside them. Malformed ones are read
+ * as absent.
  */
 struct znode_eligibility {
         int32_t unclean_epoch; /* leader epoch of the latest unclean election; 0: none */
+        bool has_uncopied; /* the ISR has records with acks=0 or acks=1 that the other eligible replicas may
+                              lack */
         size_t n;
         struct znode_eligible {
                 int32_t id;

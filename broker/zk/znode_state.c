@@ -43,6 +43,8 @@ static char *put_eligibility(char *at, const struct znode_eligibility *e)
         }
         if (e->n > 0)
                 at = PUT(at, "]]");
+        if (e->has_uncopied)
+                at = PUT(at, ",\"uncopied\":true");
         return e->unclean_epoch > 0 ? put_int(PUT(at, ",\"unclean_epoch\":"), e->unclean_epoch) : at;
 }
 
@@ -93,6 +95,7 @@ static void decode_eligibility(const json_t *state, struct znode_eligibility *re
 
         if (znode_int32(json_object_get(state, "unclean_epoch"), 0, ZNODE_MAX_EPOCH, &ret->unclean_epoch) < 0)
                 ret->unclean_epoch = 0;
+        ret->has_uncopied = json_is_true(json_object_get(state, "uncopied"));
         if (n > ARRAY_SIZE(ret->replicas))
                 return;
         for (size_t i = 0; i < n; i++) {

@@ -177,11 +177,30 @@ class LoneLeader(RecoveryCase):
         self.cluster.wait_in_sync()
         self.assert_complete()
 
-    def test_it_is_awaited_for_the_records_that_only_it_has(self):
-        self.written += self.stop_alone(50)
+    def assert_awaited(self):
         self.wait_state(leader=-1, awaited_brokers=[3])
         self.start(3)
         self.cluster.wait_in_sync()
+        self.assert_complete()
+
+    def test_it_is_awaited_for_the_records_that_only_it_has(self):
+        self.written += self.stop_alone(50)
+        self.assert_awaited()
+
+    def test_it_is_awaited_after_a_crash(self):
+        self.written += self.write_alone(50)
+        self.crash(3)
+        self.start(2, 1)
+        self.assert_awaited()
+
+    def test_it_is_not_awaited_once_a_follower_has_copied_them(self):
+        self.written += self.write_alone(50)
+        self.start(2)
+        self.assert_complete()
+        self.cluster[2].stop()
+        self.wait_left_isr(2)
+        self.crash(3)
+        self.start(2, 1)
         self.assert_complete()
 
     def test_it_is_not_awaited_without_such_records(self):

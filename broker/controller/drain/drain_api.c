@@ -4,7 +4,6 @@
 
 #include "controller/drain/drain_call.h"
 #include "controller/drain/drain_evidence.h"
-#include "controller/engine/recovery.h"
 #include "wire/error.h"
 
 /* --- undo --- */
@@ -98,8 +97,6 @@ void drain_serve(struct controller *c, struct drain_call *q)
                 drain_answer(c, q, KAFKA_NONE, true); /* D2: it was an earlier life that wanted this */
                 return;
         }
-        /* Before any wait, because the broker may not outlive it. */
-        recovery_on_uncopied(c, b->id, q->uncopied, q->n_uncopied);
         if (drain_evidence_defers(c, b, q))
                 return;
         b->undos += q->ask == ASK_UNDO;
@@ -224,8 +221,6 @@ void controller_controlled_shutdown(struct controller *c, const struct controlle
         q->wait_ms = r->wait_ms;
         q->follows = r->follows;
         q->leaving = r->leaving;
-        q->uncopied = r->uncopied;
-        q->n_uncopied = r->n_uncopied;
         q->terms.intent = r->restarting ? STOP_INTENT_RESTART : STOP_INTENT_STOP;
         q->requested_by = strdup("controlled-shutdown");
         if (!q->requested_by) {

@@ -13,9 +13,7 @@ struct drain_call {
         int32_t broker_id;
         int64_t broker_epoch, wait_ms, abandoned;
         bool replace, refreshed, cluster_stop;
-        bool follows, leaving;                                /* ControlledShutdown */
-        const struct controlled_shutdown_partition *uncopied; /* likewise; the caller's */
-        size_t n_uncopied;
+        bool follows, leaving; /* ControlledShutdown */
         struct stop_terms terms;
         struct host_stop host;
         char *id, *reason, *requested_by;

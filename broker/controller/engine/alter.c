@@ -104,6 +104,7 @@ static int16_t check(const struct controller *c, const struct ctx_partition *p, 
                                         .epochs = item->epochs,
                                         .n_isr = item->n_isr,
                                         .leader_recovery_state = item->recovery,
+                                        .adds_uncopied = item->has_uncopied && !p->has_uncopied,
                                         .version = item->req->version};
 
         cur.n_members = members_of(c, p, members);
@@ -213,6 +214,7 @@ static int16_t start_partition(struct controller *c, struct alter_request *q, st
         item->leader_epoch = in->leader_epoch;
         item->partition_epoch = in->partition_epoch;
         item->recovery = in->leader_recovery_state;
+        item->has_uncopied = in->has_uncopied;
         /* An older proposal belongs to a request its leader has given up on; or the older one is its newest,
          * and this one was late. So it is no refusal: a leader that took it for one would stop to count on
          * whom we are about to take in. */

@@ -328,6 +328,7 @@ struct alter_item { /* a proposed ISR that waits in its partition */
         int64_t *epochs; /* NULL before version 3 */
         int32_t n_isr;
         int8_t recovery;
+        bool has_uncopied;
 };
 /* What to do with the oldest proposal of @p: NONE to be written (*ret), or it has been answered (false). */
 bool alter_next(struct controller *c, struct ctx_partition *p, struct alter_item **ret);

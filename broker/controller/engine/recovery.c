@@ -6,7 +6,6 @@
 
 #include "base/slog.h"
 #include "controller/engine/controller_internal.h"
-#include "wire/controlled_shutdown.h"
 #include "wire/leader_and_isr.h"
 
 #define SERIES_MAX 100 /* bounds the metric's cardinality when a whole cluster waits */
@@ -18,6 +17,7 @@ struct recovery_metrics {
 static void take_eligibility(struct ctx_partition *p, const struct znode_eligibility *e)
 {
         p->unclean_epoch = e->unclean_epoch;
+        p->has_uncopied = e->has_uncopied;
         for (uint16_t i = 0; i < p->n_slots; i++) {
                 p->slots[i].eligible = false;
                 p->slots[i].in_sync_epoch = 0;
@@ -29,27 +29,6 @@ static void take_eligibility(struct ctx_partition *p, const struct znode_eligibi
                         continue;
                 s->eligible = true;
                 s->in_sync_epoch = e->replicas[i].broker_epoch;
-        }
-        for (struct ctx_slot *s = p->slots; s < p->slots + p->n_slots; s++)
-                s->lacks_records = s->lacks_records && s->in_sync_epoch != 0 && !ctx_in_isr(p, s->broker_id);
-}
-
-void recovery_on_uncopied(struct controller *c, int32_t leader,
-                          const struct controlled_shutdown_partition *items, size_t n)
-{
-        for (const struct controlled_shutdown_partition *it = items; n > 0; it++, n--) {
-                const struct ctx_topic *t =
-                        ctx_topic_n(&c->ctx, it->topic_name.data, (size_t)it->topic_name.len);
-                struct ctx_partition *p = t ? ctx_topic_partition(t, it->partition_index) : NULL;
-
-                if (!p || p->leader != leader)
-                        continue;
-                for (struct ctx_slot *s = p->slots; s < p->slots + p->n_slots; s++) {
-                        if (s->in_sync_epoch == 0 || ctx_in_isr(p, s->broker_id))
-                                continue;
-                        s->lacks_records = true;
-                        writer_mark(c, p, WRITER_URGENT);
-                }
         }
 }
 

@@ -6,7 +6,6 @@
 #include "controller/model/history_core.h"
 #include "controller/model/recovery_core.h"
 
-struct controlled_shutdown_partition;
 struct controller;
 struct leader_and_isr_response_partition_error;
 
@@ -35,9 +34,6 @@ void recovery_on_report(struct controller *c, struct ctx_partition *p, struct ct
                         const struct leader_and_isr_response_partition_error *response);
 /* A LeaderAndIsr response has set slot->damage_reported: decide the partition again if that is news. */
 void recovery_on_damage_report(struct controller *c, struct ctx_partition *p, struct ctx_slot *slot);
-/* @leader is stopping with acknowledged records of these partitions that only the ISR may have. */
-void recovery_on_uncopied(struct controller *c, int32_t leader,
-                          const struct controlled_shutdown_partition *items, size_t n);
 /* Store the brokers that @p waits for in @ret and return their number; 0 if it does not wait. */
 int recovery_awaited(const struct controller *c, const struct ctx_partition *p,
                      int32_t ret[ZNODE_MAX_REPLICAS]);

@@ -189,6 +189,7 @@ static bool decide(struct controller *c, struct ctx_partition *p, struct writer_
                 return false;
         ret->to.n_isr = ret->alter->n_isr;
         memcpy(ret->to.isr, ret->alter->isr, (size_t)ret->alter->n_isr * sizeof(int32_t));
+        in.has_uncopied |= ret->alter->has_uncopied;
         eligibility_update(&in, &ret->to);
         return true;
 }
@@ -495,7 +496,7 @@ static int submit(struct controller *c, struct batch *b)
 
 static size_t plan_bytes(const struct ctx_partition *p, const struct writer_plan *pl)
 {
-        return 2 * (strlen(p->topic->name) + 64) + 168 + (size_t)pl->to.n_isr * 12 +
+        return 2 * (strlen(p->topic->name) + 64) + 184 + (size_t)pl->to.n_isr * 12 +
                pl->to.eligibility.n * 36;
 }
 

@@ -49,7 +49,7 @@ struct ctx_broker {
         struct { /* (partition, slot) of each replica it hosts; order is arbitrary */
                 uint32_t partition;
                 uint16_t slot;
-        } * hosted;
+        } *hosted;
         size_t n_hosted, hosted_capacity;
         int32_t leaders, leaders_multi; /* partitions led; of them with RF > 1 (R16) */
         int32_t planned;                /* leaderships in flight towards it, minus those away from it (D6) */
@@ -89,7 +89,6 @@ struct ctx_slot { /* one replica */
         bool unverified : 1;             /* it said that the log has not been verified since a crash */
         bool behind : 1, has_time : 1;   /* as in election_replica */
         bool has_waited : 1;             /* likewise */
-        bool lacks_records : 1;          /* likewise, until the partition state records it */
         bool taken : 1;                  /* its leadership is being returned and is not yet counted */
         bool slow : 1;                   /* it was too slow as the successor of the current move */
         bool bounced : 1;                /* restarted; not yet taken out of the ISR */
@@ -163,6 +162,7 @@ struct ctx_partition {
         struct list moving; /* in controller->moving while something of its reassignment is to be done */
         int32_t *want;      /* target that is not in the topic's znode yet; NULL: none */
         int32_t n_want;
+        bool has_uncopied; /* as in znode_eligibility */
         bool want_refused; /* the last one: its topic's znode would be too large */
         int32_t leader, leader_epoch, controller_epoch, version;
         int32_t unclean_epoch;      /* of the latest unclean election; 0: none */

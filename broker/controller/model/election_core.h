@@ -56,11 +56,10 @@ struct election_replica {
         bool announced, slow;   /* it is the successor of a pending move; it was one, and kept lagging */
         struct log_report tail; /* in a failover: tail_core.h */
         /* For recovery_core.h. */
-        bool adding;        /* by a reassignment */
-        bool eligible;      /* as the partition state records it */
-        bool lacks_records; /* its leader is stopping, and has acknowledged records since it left the ISR */
-        bool reports;       /* its broker sends log reports */
-        int32_t min_isr;    /* a lower bound of the min.insync.replicas that it applies as leader */
+        bool adding;     /* by a reassignment */
+        bool eligible;   /* as the partition state records it */
+        bool reports;    /* its broker sends log reports */
+        int32_t min_isr; /* a lower bound of the min.insync.replicas that it applies as leader */
         int64_t broker_epoch, in_sync_epoch; /* current; as the partition state records it */
         struct log_report report;            /* of the current leader epoch and broker epoch */
 };
@@ -84,6 +83,7 @@ struct election_input {
         bool stay;      /* a live leader is kept for now: its successor is still catching up */
         bool unclean;   /* unclean.leader.election.enable, or asked for by hand */
         bool unclean_by_hand;
+        bool has_uncopied;   /* as in znode_eligibility */
         bool may_have_logs;  /* this controller did not create it; see history_core.h, also for the next */
         int32_t reset_epoch; /* the state has gone back, and continues here or later; 0: it has not */
         int32_t leader, leader_epoch;

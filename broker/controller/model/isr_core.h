@@ -30,7 +30,8 @@ struct isr_proposal {
         const int64_t *epochs; /* of each member, -1 unknown; NULL: before version 3 */
         int n_isr;
         int8_t leader_recovery_state;
-        int16_t version; /* of the request */
+        bool adds_uncopied; /* to a partition state without that mark */
+        int16_t version;    /* of the request */
 };
 
 /* A Kafka error; NONE with *ret_unchanged: the partition is so already, nothing to write (KAFKA-14144). */

@@ -39,6 +39,8 @@ const struct election_replica *recovery_eligible_successor(const struct election
 {
         const struct election_replica *best = NULL;
 
+        if (in->has_uncopied) /* it would discard acknowledged records */
+                return NULL;
         for_each_replica (r, in) {
                 if (r->id == in->leader || !r->alive || r->bounced || r->sick || r->draining)
                         continue;
@@ -55,20 +57,9 @@ const struct election_replica *recovery_eligible_successor(const struct election
 bool eligibility_outdated(const struct election_input *in)
 {
         for_each_replica (r, in)
-                if (r->eligible && (!is_eligible(in, r) || r->lacks_records))
+                if (r->eligible && !is_eligible(in, r))
                         return true;
         return false;
-}
-
-/* The broker epoch whose log is known to be complete; 0 if there is none. */
-static int64_t complete_epoch(const struct election_replica *r, bool is_member, int32_t leader)
-{
-        /* Without a leader the ISR may hold brokers that have restarted since. */
-        if (is_member && leader >= 0)
-                return r->broker_epoch;
-        /* Its log then never counts as intact, so it leads only after a comparison with that of the stopped
-         * leader. */
-        return r->lacks_records ? 0 : r->in_sync_epoch;
 }
 
 void eligibility_update(const struct election_input *in, struct election_result *result)
@@ -77,6 +68,9 @@ void eligibility_update(const struct election_input *in, struct election_result 
         struct znode_eligibility *e = &result->eligibility;
 
         e->n = 0;
+        /* A leader from outside the ISR has none of those records. */
+        e->has_uncopied = in->has_uncopied && frozen &&
+                          (result->leader < 0 || ids_contain(in->isr, in->n_isr, result->leader));
         e->unclean_epoch = result->kind == ELECTION_UNCLEAN ? result->leader_epoch : in->unclean_epoch;
         for_each_replica (r, in) {
                 bool member = r->assigned && ids_contain(result->isr, result->n_isr, r->id);
@@ -84,8 +78,10 @@ void eligibility_update(const struct election_input *in, struct election_result 
                 if (!member && !(frozen && !r->leaving && is_eligible(in, r)))
                         continue;
                 assert(e->n < ARRAY_SIZE(e->replicas));
+                /* Without a leader the ISR may hold brokers that have restarted since. */
                 e->replicas[e->n++] = (struct znode_eligible){
-                        .id = r->id, .broker_epoch = complete_epoch(r, member, result->leader)};
+                        .id = r->id,
+                        .broker_epoch = member && result->leader >= 0 ? r->broker_epoch : r->in_sync_epoch};
         }
 }
 
@@ -290,9 +286,12 @@ static void decide_safely(const struct survey *s, struct recovery *ret)
 {
         const struct election_replica *best = best_log(s, trusted);
 
-        /* The last leader may hold acks=1 records that the replicas outside the ISR lack. */
+        /* The last leader may hold acks=1 records that the replicas outside the ISR lack. If it has said so,
+         * it is worth a wait even while it is offline. */
         if (best && !isr_member(s, best) &&
-            (await_reports(s, isr_member, ret) || elect(longer_isr_member(s, best), RECOVERY_COMPARED, ret)))
+            (await_reports(s, isr_member, ret) ||
+             (s->in->has_uncopied && await_brokers(s, isr_member, ret)) ||
+             elect(longer_isr_member(s, best), RECOVERY_COMPARED, ret)))
                 return;
         if (elect(best, RECOVERY_TRUSTED, ret) || await_reports(s, any_replica, ret) ||
             elect(first_without_reports(s, isr_member), RECOVERY_TRUSTED, ret) ||

@@ -32,11 +32,11 @@ bool recovery_reaches(const struct election_replica *r);
 void recovery_decide(const struct election_input *in, struct recovery *ret);
 
 /* An eligible replica outside the ISR that can replace the living leader without a log report, or NULL. There
- * is none while another ISR member may still take over. */
+ * is none while another ISR member may still take over, or while the ISR has uncopied records. */
 const struct election_replica *recovery_eligible_successor(const struct election_input *in);
 
-/* Whether the state must be rewritten for a replica outside the ISR: it is recorded as eligible although the
- * leader may commit without it, which happens when min.insync.replicas is lowered, or it `lacks_records`. */
+/* Whether replicas outside the ISR are recorded as eligible although the leader may commit without them,
+ * which happens when min.insync.replicas is lowered. The state must then be rewritten. */
 bool eligibility_outdated(const struct election_input *in);
 
 /* Fill result->eligibility for the leader and ISR in @result. */

@@ -183,7 +183,8 @@ static void print_json(const struct shutdown_options *o, const struct outcome *o
         json_t *list = json_array();
 
         for (int32_t i = 0; i < out->res->remaining_partitions.n; i++) {
-                const struct controlled_shutdown_partition *p = &out->res->remaining_partitions.items[i];
+                const struct controlled_shutdown_response_remaining_partition *p =
+                        &out->res->remaining_partitions.items[i];
 
                 (void)json_array_append_new(list,
                                             json_pack("{s:o, s:i}", "topic", json_out_str(p->topic_name),

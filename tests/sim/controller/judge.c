@@ -24,8 +24,10 @@ struct write {
                 int32_t from, to, better; /* `better` had it and could have led; or 0 */
                 int32_t successor;        /* `from` had not learned that this broker had replaced it; or 0 */
                 bool had_leader;          /* `from` was still serving the partition */
+                bool was_outside_isr;     /* `to` */
         } left;
         int32_t partition;
+        int32_t lone_leader; /* which acknowledged it below min.insync.replicas; or 0 */
         bool is_acks_all, is_acknowledged;
 };
 
@@ -178,12 +180,14 @@ int32_t judge_on_append(int32_t broker, int32_t partition, bool is_acks_all)
         return n_writes++;
 }
 
-void judge_on_ack(int32_t number)
+void judge_on_ack(int32_t number, int32_t lone_leader)
 {
         struct write *w = &writes[number];
 
         if (w->is_acks_all && !w->is_acknowledged)
                 committed_ms[w->partition] = time_ms;
+        if (!w->is_acknowledged)
+                w->lone_leader = lone_leader;
         w->is_acknowledged = true;
 }
 
@@ -318,6 +322,8 @@ static void note_left_records(int32_t partition, int32_t from, int32_t to)
                 w->left.to = to;
                 w->left.at_ms = time_ms;
                 w->left.had_leader = r->m.role == ROLE_LEADER;
+                w->left.was_outside_isr =
+                        !ids_contain(placements[partition].isr, placements[partition].n_isr, to);
                 w->left.better = 0;
                 for_each_broker (b)
                         if (b->id != from && has_record(b->id, partition, offset, r->log[offset].number) &&
@@ -486,6 +492,11 @@ static void judge_loss(const struct write *w)
         if (w->is_acks_all)
                 judge_fail("committed-loss", "a record of partition %d with acks=all is lost",
                            (int)w->partition);
+        else if (w->lone_leader && w->left.was_outside_isr)
+                judge_fail("uncopied-loss",
+                           "broker %d was elected from outside the ISR of partition %d, without a record "
+                           "that broker %d had acknowledged",
+                           (int)w->left.to, (int)w->partition, (int)w->lone_leader);
         else if (w->left.better)
                 judge_fail("needless-loss",
                            "broker %d has replaced broker %d in partition %d without a record that broker %d "

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "hook.h"
-#include "wire/controlled_shutdown.h"
 #include "world.h"
 
 struct request_to_controller {
@@ -29,8 +28,6 @@ struct request_to_controller {
                         bool is_protected, is_ahead;
                         int32_t leaders;
                         int64_t ruled_ms; /* when the controller responded to a controlled shutdown */
-                        struct controlled_shutdown_partition uncopied[PARTITIONS_MAX];
-                        size_t n_uncopied;
                 } stop;
                 struct {
                         const struct stop_request *ask;

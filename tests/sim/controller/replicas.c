@@ -128,7 +128,8 @@ static void propose(struct broker *b, int32_t partition)
         q->partition = (struct alter_partition_request_partition){.partition_index = partition,
                                                                   .leader_epoch = l->epoch,
                                                                   .new_isr_with_epochs = {q->members, n},
-                                                                  .partition_epoch = l->partition_epoch};
+                                                                  .partition_epoch = l->partition_epoch,
+                                                                  .has_uncopied = l->proposes_uncopied};
         q->topic = (struct alter_partition_request_topic){.topic_id = world.topic_id,
                                                           .partitions = {&q->partition, 1}};
         q->request = (struct alter_partition_request){
@@ -159,11 +160,13 @@ static void acknowledge(struct broker *b, struct replica *r)
         for (int32_t offset = r->m.unanswered; offset < r->end && serves(b, r); offset++) {
                 bool is_committed =
                         offset < r->hw && leader_maximal_isr_size(l) >= leader_effective_min_isr(l);
-                bool is_copied =
-                        b->cluster_stops ? offset < r->hw : transfer_may_ack(&r->m.transfer, l, offset + 1);
+                bool is_copied = b->cluster_stops ? offset < r->hw
+                                                  : transfer_may_ack(&r->m.transfer, l, offset + 1) &&
+                                                            !leader_owes_uncopied(l);
 
                 if (r->log[offset].is_acks_all ? is_committed : is_copied)
-                        judge_on_ack(r->log[offset].number);
+                        judge_on_ack(r->log[offset].number,
+                                     leader_isr_size(l) < leader_effective_min_isr(l) ? b->id : 0);
         }
         r->m.unanswered = MAX(r->m.unanswered, (int32_t)r->hw);
 }
@@ -223,8 +226,10 @@ void replica_produce(struct broker *b, int32_t partition, bool is_acks_all, bool
         leader_on_append(&r->m.leader, r->end, time_ms, &e);
         write_window_on_append(&r->m.window, &r->m.leader, WINDOW_BYTES, r->end - 1,
                                is_large ? LARGE_BYTES : SMALL_BYTES, is_acks_all);
-        if (!is_acks_all)
+        if (!is_acks_all) {
+                leader_on_unprotected_append(&r->m.leader, &e);
                 transfer_on_unprotected_append(&r->m.transfer, r->end);
+        }
         replica_perform(b, partition, &e);
         lanes_wake(b);
 }

@@ -91,8 +91,6 @@ static void ask_shutdown(struct controller *c, struct request_to_controller *q)
                                               .wait_ms = 1000,
                                               .follows = true,
                                               .restarting = true,
-                                              .uncopied = q->stop.uncopied,
-                                              .n_uncopied = q->stop.n_uncopied,
                                               .leaving = time_ms - o->signalled_ms >= LEAVING_MS},
                 on_shutdown, q);
 }
@@ -102,25 +100,18 @@ static void on_shutdown_result(struct request_to_controller *q);
 static void on_attempt(struct event *e)
 {
         struct operation *o = container_of(e, struct operation, event);
-        struct request_to_controller q = {.ask = ask_shutdown,
-                                          .on_result = on_shutdown_result,
-                                          .operation = o,
-                                          .epoch = o->subject->epoch,
-                                          .timeout_ms = 30000};
 
         if (has_died(o) || o->subject->epoch < 0) {
                 finish_shutdown(o, false);
                 return;
         }
         o->subject->is_stopping = true;
-        for_each_partition (p) {
-                const struct replica_state_in_memory *m = &o->subject->replicas[p].m;
-
-                if (m->role == ROLE_LEADER && transfer_exceeds_eligible(&m->transfer, &m->leader))
-                        q.stop.uncopied[q.stop.n_uncopied++] =
-                                (struct controlled_shutdown_partition){wire_str(TOPIC), p};
-        }
-        operator_ask(&q, o->subject->id, 0);
+        operator_ask(&(struct request_to_controller){.ask = ask_shutdown,
+                                                     .on_result = on_shutdown_result,
+                                                     .operation = o,
+                                                     .epoch = o->subject->epoch,
+                                                     .timeout_ms = 30000},
+                     o->subject->id, 0);
 }
 
 /* The controller's count holds only while the broker itself knows of a cluster shutdown. */

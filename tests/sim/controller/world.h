@@ -272,7 +272,7 @@ void judge_fail(const char *rule, const char *format, ...) printf_like(2, 3);
 const struct placement *judge_placement(int32_t partition);
 /* Returns its number. */
 int32_t judge_on_append(int32_t broker, int32_t partition, bool is_acks_all);
-void judge_on_ack(int32_t number);
+void judge_on_ack(int32_t number, int32_t lone_leader); /* 0 unless the ISR is below its minimum */
 void judge_on_too_few_replicas(int32_t leader, int32_t partition);
 void judge_on_placement(int32_t partition, const struct placement *to);
 void judge_on_drain_status(const struct operation *o, const struct drain_status *s);

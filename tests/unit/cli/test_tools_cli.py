@@ -25,7 +25,7 @@ class ShutdownBroker(ClusterCase):
         self.expect(r, OK, "Shutdown status: complete\n", "")
         self.assertEqual(self.broker.asked(), [{"api": "ControlledShutdown", "version": 3,
                                                "body": {"broker_id": 2, "broker_epoch": -1, "slot_wait_ms": 1000, "follows": False,
-                                                        "leaving": False, "restarting": False, "uncopied": []}}])
+                                                        "leaving": False, "restarting": False}}])
 
     def test_the_controller_is_found_through_a_broker_too(self):
         self.broker.script(Metadata=METADATA, ControlledShutdown={"error_code": 0})

@@ -196,7 +196,7 @@ static void an_unreachable_leader_stays_unless_its_successor_is_known_to_be_comp
         struct fixture f;
 
         (void)state;
-        for (int obstacle = 0; obstacle < 9; obstacle++) {
+        for (int obstacle = 0; obstacle < 10; obstacle++) {
                 given_an_isolated_leader(&f);
                 f.replicas[0].sick = obstacle != 0; /* a shared fault */
                 f.replicas[0].health =
@@ -208,6 +208,7 @@ static void an_unreachable_leader_stays_unless_its_successor_is_known_to_be_comp
                 f.replicas[1].draining = obstacle == 6;
                 f.replicas[1].voice = obstacle == 7 ? VOICE_SILENT : VOICE_HEARD;
                 f.replicas[1].bounced = obstacle == 8;
+                f.in.has_uncopied = obstacle == 9;
                 assert_int_equal(elected(&f), 0);
         }
 }
@@ -281,26 +282,34 @@ static void a_missing_log_is_awaited_unless_another_eligible_one_may_be_complete
         assert_int_equal(elected(&f), 1);
 }
 
-static void a_replica_that_lacks_the_records_of_a_stopping_leader_is_recorded_as_unverified(void **state)
+static void an_isr_with_uncopied_records_is_awaited(void **state)
 {
         struct fixture f;
 
         (void)state;
         given(&f);
-        f.in.leader = 0;
-        f.replicas[0].alive = true;
-        f.replicas[0].bounced = false;
+        f.in.has_uncopied = true;
+        reports(&f, 1, LOG_INTACT, 3, 50, 50);
+        assert_int_equal(elected(&f), -1);
+        assert_true(f.out.eligibility.has_uncopied);
+        reports(&f, 0, LOG_UNVERIFIED, 4, 60, 0);
         assert_int_equal(elected(&f), 0);
-        assert_int_equal(f.out.kind, ELECTION_NONE);
-        f.replicas[1].lacks_records = true;
-        for (int is_alive = 1; is_alive >= 0; is_alive--) {
-                f.replicas[0].alive = is_alive;
-                (void)elected(&f);
-                assert_int_equal(f.out.kind, is_alive ? ELECTION_RENEW : ELECTION_LEADERLESS);
-                assert_int_equal(f.out.eligibility.n, 2);
-                assert_int_not_equal(f.out.eligibility.replicas[0].broker_epoch, 0);
-                assert_int_equal(f.out.eligibility.replicas[1].broker_epoch, 0);
-        }
+        assert_true(f.out.eligibility.has_uncopied);
+        reports(&f, 0, LOG_DAMAGED, 4, 60, 0);
+        assert_int_equal(elected(&f), 1);
+        assert_false(f.out.eligibility.has_uncopied);
+}
+
+static void an_unclean_election_ends_the_wait_for_uncopied_records(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        given(&f);
+        f.in.has_uncopied = f.in.unclean = true;
+        reports(&f, 1, LOG_INTACT, 3, 50, 50);
+        assert_int_equal(elected(&f), 1);
+        assert_false(f.out.eligibility.has_uncopied);
 }
 
 static void a_crashed_leader_that_is_back_with_more_precedes_an_intact_replica(void **state)
@@ -336,8 +345,8 @@ int main(void)
                 cmocka_unit_test(an_unreachable_leader_stays_unless_its_successor_is_known_to_be_complete),
                 cmocka_unit_test(an_isr_member_that_may_still_respond_precedes_an_eligible_replica),
                 cmocka_unit_test(a_missing_log_is_awaited_unless_another_eligible_one_may_be_complete),
-                cmocka_unit_test(
-                        a_replica_that_lacks_the_records_of_a_stopping_leader_is_recorded_as_unverified),
+                cmocka_unit_test(an_isr_with_uncopied_records_is_awaited),
+                cmocka_unit_test(an_unclean_election_ends_the_wait_for_uncopied_records),
                 cmocka_unit_test(a_crashed_leader_that_is_back_with_more_precedes_an_intact_replica),
         };
 

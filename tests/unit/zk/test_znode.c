@@ -248,6 +248,11 @@ static void a_partition_state_is_written_as_kafka_does_and_read_back(void **stat
         assert_true(znode_state_equal(&st, &got));
         got.isr[3] = 1;
         assert_false(znode_state_equal(&st, &got));
+
+        assert_false(got.eligibility.has_uncopied);
+        st.eligibility.has_uncopied = true;
+        assert_int_equal(znode_state_decode(out, znode_state_encode(&st, out), &got), 0);
+        assert_true(got.eligibility.has_uncopied);
 }
 
 static const char *const bad_states[] = {
