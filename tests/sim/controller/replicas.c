@@ -156,17 +156,23 @@ static bool serves(const struct broker *b, const struct replica *r)
 static void acknowledge(struct broker *b, struct replica *r)
 {
         const struct leader *l = &r->m.leader;
+        const int32_t min_isr = leader_effective_min_isr(l),
+                      lone_leader = leader_isr_size(l) < min_isr ? b->id : 0;
+        const int32_t end = r->m.unanswered < r->end && serves(b, r) ? r->end : 0;
 
-        for (int32_t offset = r->m.unanswered; offset < r->end && serves(b, r); offset++) {
-                bool is_committed =
-                        offset < r->hw && leader_maximal_isr_size(l) >= leader_effective_min_isr(l);
-                bool is_copied = b->cluster_stops ? offset < r->hw
-                                                  : transfer_may_ack(&r->m.transfer, l, offset + 1) &&
-                                                            !leader_owes_uncopied(l);
+        for (int32_t offset = r->m.unanswered; offset < end; offset++) {
+                bool is_due;
 
-                if (r->log[offset].is_acks_all ? is_committed : is_copied)
-                        judge_on_ack(r->log[offset].number,
-                                     leader_isr_size(l) < leader_effective_min_isr(l) ? b->id : 0);
+                if (r->log[offset].is_acks_all)
+                        is_due = offset < r->hw && leader_maximal_isr_size(l) >= min_isr;
+                else if (b->cluster_stops)
+                        is_due = offset < r->hw;
+                else
+                        is_due = transfer_may_ack(&r->m.transfer, l, offset + 1) && !leader_owes_uncopied(l);
+                if (!is_due)
+                        continue;
+                judge_on_ack(r->log[offset].number, lone_leader);
+                r->m.unanswered += offset == r->m.unanswered;
         }
         r->m.unanswered = MAX(r->m.unanswered, (int32_t)r->hw);
 }
