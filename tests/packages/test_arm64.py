@@ -56,7 +56,7 @@ def built() -> Path:
     run("cp", "-a", roots.root(12), root)
     roots.add_micromamba(root)
     shutil.copytree(c.ROOT, root / "src", ignore=lambda directory, names: [
-        name for name in names if Path(directory) == c.ROOT and name.startswith(("build", "."))])
+        name for name in names if Path(directory) == c.ROOT and name.startswith(("build", ".git"))])
     in_root(root, BUILD)
     return root
 

@@ -29,6 +29,6 @@ class Debian13(unittest.TestCase):
         run("cp", "-a", roots.root(13), root)
         roots.add_micromamba(root)
         shutil.copytree(c.ROOT, root / "src", ignore=lambda directory, names: [
-            name for name in names if Path(directory) == c.ROOT and name.startswith(("build", "."))])
+            name for name in names if Path(directory) == c.ROOT and name.startswith(("build", ".git"))])
         print(run("systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--as-pid2", "--console=pipe",
                   "--timezone=off", "--bind-ro=/etc/hosts", "--directory", root, "sh", "-ec", STEPS).stdout)
