@@ -207,12 +207,15 @@ class LoneLeader(RecoveryCase):
         self.stop_alone(0)
         self.assert_complete()
 
-    def test_an_empty_disk_in_its_place_ends_the_wait(self):
-        self.stop_alone(50)
-        self.wait_state(leader=-1, awaited_brokers=[3])
-        shutil.rmtree(self.data(3))
+    def test_it_is_awaited_while_it_runs_without_its_volume(self):
+        self.written += self.stop_alone(50)
+        self.data(3).rename(self.dir / "volume")
         self.start(3)
-        self.assert_complete()
+        self.wait_state(leader=-1, awaited_brokers=[3], logs_missing=True)
+        self.crash(3)
+        shutil.rmtree(self.data(3))
+        (self.dir / "volume").rename(self.data(3))
+        self.assert_awaited()
 
 
 class MissingVolumes(RecoveryCase):

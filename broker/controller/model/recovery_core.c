@@ -256,11 +256,11 @@ static bool await_brokers(const struct survey *s, replica_filter filter, struct 
 
 /* A broker that has started without its volume looks like one with a new or restored disk, and only an
  * operator knows which it is. Any other leader would use the offsets on that volume again. */
-static bool await_volumes(const struct survey *s, struct recovery *ret)
+static bool await_volumes(const struct survey *s, replica_filter filter, struct recovery *ret)
 {
         /* After a restore of ZooKeeper, the state does not tell whose log matters. */
         for_each_replica (r, s->in)
-                if (!s->stale && eligible(s, r) && has_reported(r) && r->report.is_missing)
+                if (!s->stale && filter(s, r) && has_reported(r) && r->report.is_missing)
                         ret->awaited[ret->n_awaited++] = r->id;
         ret->verdict = RECOVERY_WAITING;
         return ret->n_awaited > 0;
@@ -282,16 +282,23 @@ static const struct election_replica *longer_isr_member(const struct survey *s,
                        : NULL;
 }
 
+/* Any leader from outside the ISR would discard acknowledged records, and use their offsets again. */
+static bool await_uncopied(const struct survey *s, struct recovery *ret)
+{
+        return s->in->has_uncopied &&
+               (await_reports(s, isr_member, ret) || await_brokers(s, isr_member, ret) ||
+                await_volumes(s, isr_member, ret));
+}
+
 static void decide_safely(const struct survey *s, struct recovery *ret)
 {
         const struct election_replica *best = best_log(s, trusted);
 
-        /* The last leader may hold acks=1 records that the replicas outside the ISR lack. If it has said so,
-         * it is worth a wait even while it is offline. */
+        if (!(best && isr_member(s, best)) && await_uncopied(s, ret))
+                return;
+        /* The last leader may hold acks=1 records that the replicas outside the ISR lack. */
         if (best && !isr_member(s, best) &&
-            (await_reports(s, isr_member, ret) ||
-             (s->in->has_uncopied && await_brokers(s, isr_member, ret)) ||
-             elect(longer_isr_member(s, best), RECOVERY_COMPARED, ret)))
+            (await_reports(s, isr_member, ret) || elect(longer_isr_member(s, best), RECOVERY_COMPARED, ret)))
                 return;
         if (elect(best, RECOVERY_TRUSTED, ret) || await_reports(s, any_replica, ret) ||
             elect(first_without_reports(s, isr_member), RECOVERY_TRUSTED, ret) ||
@@ -302,8 +309,8 @@ static void decide_safely(const struct survey *s, struct recovery *ret)
                 return;
         if (!best_log(s, eligible)) /* no evidence of a loss that would justify a leader from outside */
                 return;
-        if (!elect(first_without_reports(s, eligible), RECOVERY_TRUSTED, ret) && !await_volumes(s, ret) &&
-            !await_brokers(s, any_replica, ret))
+        if (!elect(first_without_reports(s, eligible), RECOVERY_TRUSTED, ret) &&
+            !await_volumes(s, eligible, ret) && !await_brokers(s, any_replica, ret))
                 (void)elect(best_log(s, any_replica), RECOVERY_SALVAGED, ret);
 }
 

@@ -300,6 +300,22 @@ static void an_isr_with_uncopied_records_is_awaited(void **state)
         assert_false(f.out.eligibility.has_uncopied);
 }
 
+static void the_volume_with_the_uncopied_records_is_awaited(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        for (int is_intact = 0; is_intact < 2; is_intact++) {
+                given(&f);
+                reports(&f, 0, LOG_DAMAGED, -1, 0, 0);
+                f.replicas[0].report.is_missing = true;
+                reports(&f, 1, is_intact ? LOG_INTACT : LOG_UNVERIFIED, 3, 50, 50);
+                assert_int_equal(elected(&f), 1);
+                f.in.has_uncopied = true;
+                assert_int_equal(elected(&f), -1);
+        }
+}
+
 static void an_unclean_election_ends_the_wait_for_uncopied_records(void **state)
 {
         struct fixture f;
@@ -346,6 +362,7 @@ int main(void)
                 cmocka_unit_test(an_isr_member_that_may_still_respond_precedes_an_eligible_replica),
                 cmocka_unit_test(a_missing_log_is_awaited_unless_another_eligible_one_may_be_complete),
                 cmocka_unit_test(an_isr_with_uncopied_records_is_awaited),
+                cmocka_unit_test(the_volume_with_the_uncopied_records_is_awaited),
                 cmocka_unit_test(an_unclean_election_ends_the_wait_for_uncopied_records),
                 cmocka_unit_test(a_crashed_leader_that_is_back_with_more_precedes_an_intact_replica),
         };
