@@ -10,6 +10,13 @@
 #define MAX_SETTINGS  2000
 #define KEY_MAX_BYTES 255
 
+static bool is_ascii(const char *from, const char *to)
+{
+        while (from < to && (uint8_t)*from < 0x80)
+                from++;
+        return from == to;
+}
+
 /* Lines are counted in a copy, because parsing in place overwrites line ends. */
 int config_read_properties(struct loader *l, char *text)
 {
@@ -36,6 +43,14 @@ int config_read_properties(struct loader *l, char *text)
                         return loader_fail(l,
                                            "%s:%zu: not UTF-8; write other characters than ASCII as \\uXXXX",
                                            l->path, line);
+                /* Either reading of such a password would lock some clients out, and only after the start. */
+                if (strstr(key, "sasl.jaas.config") &&
+                    !is_ascii(original + (key - text), original + (rest - text)))
+                        return loader_fail(
+                                l,
+                                "%s:%zu: Kafka and Java clients read characters outside ASCII differently; "
+                                "write them as \\uXXXX, here and in the properties of those clients",
+                                l->path, line);
                 if (n == MAX_SETTINGS || strlen(key) > KEY_MAX_BYTES)
                         return loader_fail(l, "%s:%zu: the limits are %d settings and %d bytes per key",
                                            l->path, line, MAX_SETTINGS, KEY_MAX_BYTES);

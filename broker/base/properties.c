@@ -56,13 +56,27 @@ static int read_until(char **text, const char *stops)
         return stop;
 }
 
+/* Joined files can have a byte order mark at the start of any line. */
+static char *skip_to_entry(char *text)
+{
+        static const char mark[] = "\uFEFF";
+
+        for (;;) {
+                text += strspn(text, BLANKS "\r\n");
+                if (*text == '#' || *text == '!')
+                        text += strcspn(text, "\r\n");
+                else if (strncmp(text, mark, strlen(mark)) == 0)
+                        text += strlen(mark);
+                else
+                        return text;
+        }
+}
+
 int properties_next(char **text, char **ret_key, char **ret_value)
 {
         int stop;
 
-        for (*text += strspn(*text, BLANKS "\r\n"); **text == '#' || **text == '!';
-             *text += strspn(*text, BLANKS "\r\n"))
-                *text += strcspn(*text, "\r\n");
+        *text = skip_to_entry(*text);
         if (**text == '\0')
                 return 0;
         *ret_key = *text;

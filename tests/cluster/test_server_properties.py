@@ -21,7 +21,8 @@ class CheckConfig(unittest.TestCase):
                                   env={}, capture_output=True, text=True, timeout=60, check=False)
 
     def test_files_as_operators_write_them_are_valid(self):
-        for text in (BASE.replace("\n", "\r\n"), "\ufeff" + BASE, BASE.replace("=", " = "), BASE.rstrip(),
+        for text in (BASE.replace("\n", "\r\n"), "\ufeff" + BASE, BASE.replace("\n", "\n\ufeff"),
+                     BASE.replace("=", " = "), BASE.rstrip(),
                      b"# Z\xfcrich\n! old\n" + BASE.encode(), BASE + "broker.id=2\n", BASE + "num.partitions : +3 \n",
                      BASE + "delete.topic.enable=TRUE\nlog.cleanup.policy=delete, \\\n  compact\n",
                      BASE + "queued.max.request.bytes=-1\nlog.cleaner.io.max.bytes.per.second=1.5E7\n",
@@ -34,6 +35,8 @@ class CheckConfig(unittest.TestCase):
         self.assert_problems(self.check(BASE, "kafka.conf"), 64, "name the file *.properties")
         self.assert_problems(self.check(BASE.encode("utf-16")), 64, "save it as UTF-8")
         self.assert_problems(self.check(BASE.encode() + b"broker.rack=Z\xfcrich"), 64, "properties:3: not UTF-8")
+        self.assert_problems(self.check(BASE + 'sasl.jaas.config=PlainLoginModule required user_a="ü";'), 64,
+                             "properties:3: Kafka and Java clients read")
 
     def test_ignored_keys_get_a_notice_without_their_value(self):
         r = self.check(BASE + "num.io.threads=8\ncruise.control.metrics.topic=x\npassword.encoder.secret=hunter2\n")
