@@ -258,6 +258,13 @@ static void start_replica(struct leader_replica *r, const struct leader_start *s
                 r->link = links_get(s->links, r->id);
 }
 
+/* The log does not show which of its records had acks=1, and a follower that lacks them stays eligible if it
+ * leaves the ISR. Without a follower, the previous leader has left last, and has them all. */
+static int64_t inherited_end(const struct leader_start *s)
+{
+        return s->n_isr > 1 && !s->cluster_stops ? s->leo : 0;
+}
+
 int leader_begin(struct leader *l, const struct leader_start *s, struct leader_effects *ret)
 {
         bool same_epoch = s->was_leader && s->epoch == l->epoch; /* only the ISR changed (KAFKA-15021) */
@@ -280,6 +287,7 @@ int leader_begin(struct leader *l, const struct leader_start *s, struct leader_e
                 .self = s->self,
                 .epoch = s->epoch,
                 .partition_epoch = s->partition_epoch,
+                .controller_epoch = s->controller_epoch,
                 .min_isr = s->min_isr,
                 .lag_max_ms = s->lag_max_ms,
                 .confirmation_ms = s->confirmation_ms,
@@ -292,7 +300,7 @@ int leader_begin(struct leader *l, const struct leader_start *s, struct leader_e
                 .synced = s->synced,
                 .syncs_alone = s->syncs_alone,
                 .durable_end = s->leo,
-                .unprotected_end = s->was_leader ? l->unprotected_end : 0,
+                .unprotected_end = s->was_leader ? l->unprotected_end : inherited_end(s),
                 .proposal = l->proposal + 1, /* answers to the old epoch's proposals match nothing */
                 .replicas = replicas,
                 .n_replicas = n,
@@ -416,6 +424,17 @@ void leader_on_append(struct leader *l, int64_t leo, int64_t now_ms, struct lead
 void leader_on_unprotected_append(struct leader *l, struct leader_effects *ret)
 {
         l->unprotected_end = l->leo;
+        report_uncopied(l, ret);
+}
+
+void leader_on_controller(struct leader *l, int32_t controller_epoch, struct leader_effects *ret)
+{
+        *ret = (struct leader_effects){0};
+        if (controller_epoch == l->controller_epoch)
+                return;
+        l->controller_epoch = controller_epoch;
+        /* Kafka's controller, like that of release 0.8, accepts the report without storing it. */
+        l->has_recorded_uncopied = false;
         report_uncopied(l, ret);
 }
 

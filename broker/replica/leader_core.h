@@ -43,7 +43,7 @@ struct leader_replica { /* the leader itself has one, too */
 };
 
 struct leader {
-        int32_t self, epoch, partition_epoch, min_isr;
+        int32_t self, epoch, partition_epoch, controller_epoch, min_isr;
         int64_t lag_max_ms, epoch_start_offset, leo, hw;
         int64_t ticked_ms; /* the latest leader_on_tick() */
         bool may_commit;   /* the lease (F2), set by the caller before each event: without it the HW advances
@@ -55,9 +55,8 @@ struct leader {
         bool syncs_alone; /* as the only member of the ISR, it syncs up to `durable_end` before it commits */
         int64_t durable_end; /* behind the last record that may have been written with acks=all; the caller
                                 raises it before each such append */
-        int64_t unprotected_end; /* behind the last record that this leader has appended with acks=0 or acks=1
-                                  */
-        bool proposes_uncopied;  /* the proposal in flight says that only the ISR may have such records */
+        int64_t unprotected_end;    /* behind the last record that may have had acks=0 or acks=1 */
+        bool proposes_uncopied;     /* the proposal in flight says that only the ISR may have such records */
         bool has_recorded_uncopied; /* the partition state says so */
         enum isr_state isr_state;
         uint32_t proposal; /* number of the latest one; answers to others are stale */
@@ -74,7 +73,7 @@ struct leader_effects {
 };
 
 struct leader_start {
-        int32_t self, epoch, partition_epoch, min_isr;
+        int32_t self, epoch, partition_epoch, controller_epoch, min_isr;
         const int32_t *replicas, *isr, *adding;
         int32_t n_replicas, n_isr, n_adding;
         struct links *links; /* outlives the leader; NULL allowed */
@@ -83,6 +82,7 @@ struct leader_start {
         bool was_leader; /* has not followed since @l began. What it knows of the followers' logs still holds
                                     when @epoch is the next one */
         bool may_commit;
+        bool cluster_stops; /* its followers have therefore copied the records with acks=1: last_records.h */
 };
 
 /* Begin (or go on) leading in a new epoch, or adopt a newer ISR of the same epoch. @l is zeroed or was begun
@@ -98,6 +98,8 @@ void leader_on_unprotected_append(struct leader *l, struct leader_effects *ret);
  * leader with an eligible replica that lacks the records. A proposal, if need be of the same ISR, tells it
  * not to. */
 bool leader_owes_uncopied(const struct leader *l);
+/* A controller has repeated the state. */
+void leader_on_controller(struct leader *l, int32_t controller_epoch, struct leader_effects *ret);
 
 /* Whether the high watermark waits for a sync because no follower is in the ISR. */
 bool leader_awaits_lone_sync(const struct leader *l);

@@ -309,6 +309,8 @@ static int begin_leading(struct partition *p, const struct partition_assignment 
                 .syncs_alone = factor > 1, /* a single replica never promised a second copy */
                 .synced = partition_log_recovery_point(p->log),
                 .now_ms = now_ms,
+                .controller_epoch = a->controller_epoch,
+                .cluster_stops = atomic_load(&p->env->cluster_stops),
                 .was_leader = p->role == REPLICA_LEADER,
                 .may_commit = lease,
         };
@@ -393,6 +395,11 @@ int16_t partition_apply(struct partition *p, const struct partition_assignment *
                         *ret = PARTITION_REFUSED;
                         error = r == -ENOMEM ? KAFKA_UNKNOWN_SERVER_ERROR : KAFKA_STORAGE_ERROR;
                 }
+        } else if (error == KAFKA_NONE && p->role == REPLICA_LEADER) {
+                struct leader_effects e;
+
+                leader_on_controller(&p->leader, a->controller_epoch, &e);
+                ret_effects->propose = e.propose;
         }
         pthread_mutex_unlock(&p->lock);
         return error;

@@ -159,7 +159,7 @@ void partition_set_unclean_enabled(struct partition *p, bool enabled);
 /* --- control --- */
 struct partition_assignment {
         struct uuid topic_id;
-        int32_t leader, leader_epoch, partition_epoch;
+        int32_t leader, leader_epoch, partition_epoch, controller_epoch;
         const int32_t *replicas, *isr, *adding_ids;
         int32_t n_replicas, n_isr, n_adding;
         int32_t unclean_epoch; /* of the latest unclean election; 0: none known */

@@ -344,6 +344,8 @@ static int16_t carry_out(struct replica_manager *m, const struct order *o)
                 report_log(m, p, o);
         if (o->assignment.leader == m->options.broker_id)
                 update_transfer(p, o);
+        if (outcome == PARTITION_UNCHANGED && e.propose)
+                replica_perform(m, p, &e);
         if (outcome == PARTITION_REFUSED || outcome == PARTITION_UNCHANGED)
                 return error;
         replica_set_topic_id(m, p, &o->assignment.topic_id);
@@ -399,10 +401,12 @@ int replica_manager_leader_and_isr(struct replica_manager *m, const struct leade
         for (int32_t i = 0; i < req->live_leaders.n; i++)
                 replica_set_endpoint(m, req->live_leaders.items[i].broker_id,
                                      req->live_leaders.items[i].host_name, req->live_leaders.items[i].port);
-        for (size_t i = 0; i < n; i++)
+        for (size_t i = 0; i < n; i++) {
+                orders[i].assignment.controller_epoch = req->controller_epoch;
                 orders[i].assignment.adding =
                         ids_contain(orders[i].state->adding_replicas.items,
                                     orders[i].state->adding_replicas.n, m->options.broker_id);
+        }
         atomic_store(&m->controller_transfers, req->transfers);
         carry_out_all(m, req, orders, n, true);
         carry_out_all(m, req, orders, n, false);

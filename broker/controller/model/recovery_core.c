@@ -266,39 +266,35 @@ static bool await_volumes(const struct survey *s, replica_filter filter, struct 
         return ret->n_awaited > 0;
 }
 
-/* The last leader has crashed, but is back with more than @intact has, which includes every committed record.
- */
+/* A member of the ISR that has more than @intact, which includes every committed record. Or NULL. */
 static const struct election_replica *longer_isr_member(const struct survey *s,
                                                         const struct election_replica *intact)
 {
         const struct election_replica *r = best_log(s, isr_member);
 
-        if (!r || !is_electable(r) || r->draining || r->sick || !may_be_complete(s, r))
-                return NULL;
         /* With an earlier epoch, it would be an old copy with records that were replaced since. */
-        return r->report.end_offset > intact->report.end_offset &&
+        return r && may_be_complete(s, r) && r->report.end_offset > intact->report.end_offset &&
                                r->report.last_epoch >= intact->report.last_epoch
                        ? r
                        : NULL;
 }
 
 /* Any leader from outside the ISR would discard acknowledged records, and use their offsets again. */
-static bool await_uncopied(const struct survey *s, struct recovery *ret)
+static bool keep_uncopied(const struct survey *s, const struct election_replica *intact, struct recovery *ret)
 {
-        return s->in->has_uncopied &&
-               (await_reports(s, isr_member, ret) || await_brokers(s, isr_member, ret) ||
-                await_volumes(s, isr_member, ret));
+        return await_reports(s, isr_member, ret) || await_brokers(s, isr_member, ret) ||
+               await_volumes(s, isr_member, ret) ||
+               (intact && elect(longer_isr_member(s, intact), RECOVERY_COMPARED, ret));
 }
 
 static void decide_safely(const struct survey *s, struct recovery *ret)
 {
         const struct election_replica *best = best_log(s, trusted);
 
-        if (!(best && isr_member(s, best)) && await_uncopied(s, ret))
+        if (s->in->has_uncopied && !(best && isr_member(s, best)) && keep_uncopied(s, best, ret))
                 return;
-        /* The last leader may hold acks=1 records that the replicas outside the ISR lack. */
-        if (best && !isr_member(s, best) &&
-            (await_reports(s, isr_member, ret) || elect(longer_isr_member(s, best), RECOVERY_COMPARED, ret)))
+        /* Without that mark too: the last leader may be of a release that sets none. */
+        if (best && !isr_member(s, best) && await_reports(s, isr_member, ret))
                 return;
         if (elect(best, RECOVERY_TRUSTED, ret) || await_reports(s, any_replica, ret) ||
             elect(first_without_reports(s, isr_member), RECOVERY_TRUSTED, ret) ||

@@ -334,10 +334,21 @@ static void a_crashed_leader_that_is_back_with_more_precedes_an_intact_replica(v
 
         (void)state;
         given(&f);
+        f.in.has_uncopied = true;
         reports(&f, 1, LOG_INTACT, 3, 50, 50);
         reports(&f, 0, LOG_UNVERIFIED, 4, 60, 0);
         assert_int_equal(elected(&f), 0);
         assert_false(f.out.new_history);
+        for (int condition = 0; condition < 4; condition++) {
+                f.replicas[0].draining = condition < 2;
+                f.replicas[0].mute = condition == 1;
+                f.replicas[0].sick = condition == 2;
+                f.replicas[0].health = HEALTH_DISK_FULL;
+                assert_int_not_equal(elected(&f), 1);
+                reports(&f, 0, LOG_INTACT, 4, 60, 0);
+                assert_int_not_equal(elected(&f), 1);
+                reports(&f, 0, LOG_UNVERIFIED, 4, 60, 0);
+        }
         reports(&f, 0, LOG_UNVERIFIED, 2, 60, 0);
         assert_int_equal(elected(&f), 1);
         reports(&f, 0, LOG_DAMAGED, 4, 60, 0);

@@ -884,6 +884,38 @@ static void earlier_records_are_reported_when_the_isr_falls_below_the_minimum(vo
         }
 }
 
+static void inherited_records_are_reported_if_a_follower_leaves_without_them(void **state)
+{
+        (void)state;
+        for (int n_isr = 1; n_isr <= 2; n_isr++) {
+                struct leader l = leading(three, n_isr, 12, 10);
+                struct leader_start s = start_of(6, three, 1, 12, 10);
+                struct leader_effects e;
+
+                s.min_isr = 2;
+                s.was_leader = true;
+                assert_int_equal(leader_begin(&l, &s, &e), 0);
+                assert_int_equal(e.propose, n_isr == 2);
+                leader_done(&l);
+        }
+}
+
+static void a_new_controller_gets_the_report_again(void **state)
+{
+        struct leader l = leading(three, 1, 10, 10);
+        struct leader_effects e;
+
+        (void)state;
+        leader_set_min_isr(&l, 2, 0, &e);
+        (void)append_unprotected(&l, 12);
+        (void)answer(&l, KAFKA_NONE, three, 1, 10);
+        leader_on_controller(&l, 0, &e);
+        assert_false(e.propose);
+        leader_on_controller(&l, 1, &e);
+        assert_true(e.propose && l.proposes_uncopied && leader_owes_uncopied(&l));
+        leader_done(&l);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -933,6 +965,8 @@ int main(void)
                 cmocka_unit_test(a_deletion_waits_only_for_the_isr),
                 cmocka_unit_test(below_the_minimum_acks_1_waits_once_for_the_controller),
                 cmocka_unit_test(earlier_records_are_reported_when_the_isr_falls_below_the_minimum),
+                cmocka_unit_test(inherited_records_are_reported_if_a_follower_leaves_without_them),
+                cmocka_unit_test(a_new_controller_gets_the_report_again),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
