@@ -87,14 +87,15 @@ static struct refusal check_joiner(struct shard *s, struct group *g,
         return (struct refusal){0};
 }
 
-static struct refusal check_member(const struct consumer_group_heartbeat_request *req,
+static struct refusal check_member(const struct group *g, const struct consumer_group_heartbeat_request *req,
                                    const struct consumer_member *m, const struct partition_set *owned)
 {
-        if (!m)
-                return (struct refusal){KAFKA_UNKNOWN_MEMBER_ID, "not a member of the group"};
-        if (!wire_str_same(m->id, req->member_id))
+        /* With a retriable error it would rejoin, and the two would evict each other for ever. */
+        if (migration_is_replaced(g, req->member_id, req->instance_id))
                 return (struct refusal){KAFKA_FENCED_INSTANCE_ID,
                                         "another member has taken over this group.instance.id"};
+        if (!m)
+                return (struct refusal){KAFKA_UNKNOWN_MEMBER_ID, "not a member of the group"};
         if (m->metadata.classic)
                 return (struct refusal){KAFKA_UNKNOWN_MEMBER_ID, "that member uses the classic protocol"};
         if (req->member_epoch < 0 || req->member_epoch == m->progress.epoch)
@@ -269,7 +270,7 @@ int16_t handle_consumer_heartbeat(struct shard *s, struct group *g, struct group
 
         if (refusal.error == KAFKA_NONE)
                 refusal = req->member_epoch == EPOCH_JOIN ? check_joiner(s, g, req, m)
-                                                          : check_member(req, m, owned);
+                                                          : check_member(g, req, m, owned);
         if (refusal.error == KAFKA_NONE)
                 refusal = check_room(s, g, req, m);
         res->error_code = refusal.error;

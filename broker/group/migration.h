@@ -22,3 +22,5 @@ int16_t migration_check_classic_joiner(struct group *g);
 void migration_try_downgrade(struct group *g);
 /* After the replay: restarts the rebalance of a downgrade that a coordinator move interrupted. */
 void migration_resume(struct group *g);
+/* Whether a member with another ID, of either protocol, holds @instance_id. @g may be NULL. */
+bool migration_is_replaced(const struct group *g, struct wire_str member_id, struct wire_str instance_id);

@@ -274,3 +274,16 @@ void migration_resume(struct group *g)
         if (g->classic && g->classic->awaits_election)
                 classic_rebalance(g, "downgrade to the classic protocol", wire_str(""));
 }
+
+bool migration_is_replaced(const struct group *g, struct wire_str member_id, struct wire_str instance_id)
+{
+        const struct classic_member *classic;
+        const struct consumer_member *consumer;
+
+        if (!g || instance_id.len < 0)
+                return false;
+        classic = g->classic ? find_named(g->classic->instances, instance_id) : NULL;
+        consumer = consumer_find_member(g, member_id, instance_id);
+        return (classic && !wire_str_same(classic->id, member_id)) ||
+               (consumer && !wire_str_same(consumer->id, member_id));
+}

@@ -1,6 +1,7 @@
 /* OffsetCommit and OffsetFetch. */
 #include "group/classic.h"
 #include "group/consumer.h"
+#include "group/migration.h"
 #include "group/offsets.h"
 #include "group/pending.h"
 #include "group/requests.h"
@@ -49,8 +50,11 @@ static int16_t check_consumer_committer(const struct group *g, const struct offs
         const struct consumer_member *m = find_named(g->consumer->members, req->member_id);
         int32_t epoch = req->generation_id_or_member_epoch;
 
+        /* A classic member would answer UNKNOWN_MEMBER_ID by taking its instance ID back. */
         if (!m)
-                return KAFKA_UNKNOWN_MEMBER_ID;
+                return migration_is_replaced(g, req->member_id, req->group_instance_id)
+                               ? KAFKA_FENCED_INSTANCE_ID
+                               : KAFKA_UNKNOWN_MEMBER_ID;
         if (version < 9 && !m->metadata.classic)
                 return KAFKA_UNSUPPORTED_VERSION;
         for (int32_t i = 0; epoch != m->progress.epoch && i < req->topics.n; i++)

@@ -1,3 +1,4 @@
+#include "group/migration.h"
 #include "fixture.h"
 
 #include "group/group.h"
@@ -180,6 +181,19 @@ static void a_static_member_changes_its_protocol_and_fences_its_predecessor(void
         assert_int_equal(back.owned, ALL);
 }
 
+static void a_replaced_static_member_is_fenced_in_either_direction(void **state)
+{
+        struct rig *r = *state;
+        struct rig_consumer old = start(r, (struct rig_consumer){.instance = "i"});
+        int32_t epoch = beat_as(r, "i", 0, 0)->member_epoch;
+
+        assert_true(migration_is_replaced(group_of(r), old.id, wire_str("i")));
+        assert_false(migration_is_replaced(group_of(r), old.id, WIRE_NULL_STR));
+        (void)join(r, &(struct rig_consumer){.instance = "i"});
+        assert_non_null(group_of(r)->classic);
+        assert_int_equal(beat_as(r, "i", epoch, ALL)->error_code, KAFKA_FENCED_INSTANCE_ID);
+}
+
 static void the_policy_limits_each_direction(void **state)
 {
         struct rig *r = *state;
@@ -267,6 +281,7 @@ int main(void)
                 rig_test(a_classic_member_keeps_its_own_session_timeout_across_a_move),
                 rig_test(a_classic_member_that_never_rejoins_is_removed_at_the_rebalance_timeout),
                 rig_test(a_static_member_changes_its_protocol_and_fences_its_predecessor),
+                rig_test(a_replaced_static_member_is_fenced_in_either_direction),
                 rig_test(the_policy_limits_each_direction),
                 rig_test(no_group_becomes_mixed_while_an_old_broker_could_take_over),
                 rig_test(only_a_custom_assignors_user_data_prevents_an_upgrade),
