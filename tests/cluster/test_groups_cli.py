@@ -53,7 +53,8 @@ class Groups(ClusterCase):
 
         self.group("saved")
         self.assertEqual(export(), "t,0,4\n")
-        for offset, data in enumerate(("t,0,{}", "\ufeffTopic;Partition;Offset\r\nt;0;{};\r\n;;;\r\n", 't\t0\t"{}"\r',
+        for offset, data in enumerate(("t,0,{}", "sep=;\r\nt;0;{}",
+                                       "\ufeffTopic;Partition;Offset\r\nt;0;{};\r\n;;;\r\n", 't\t0\t"{}"\r',
                                        '"a,""b""",t,0,9\nsaved, t, 0, {0}\n\nsaved,t,0,{0}\n')):
             restore(data.format(offset), "--execute")
             self.assertEqual(export(), f"t,0,{offset}\n")
@@ -63,7 +64,7 @@ class Groups(ClusterCase):
                                     ("t,0,1\nt,2,0", 1, "t-2 does not exist")):
             self.assertIn(words, restore(data, "--execute", status=status))
         self.assertEqual(restore("t,1,7\nt,0,8", "--export"), "t,0,8\nt,1,0\n")
-        self.assertEqual(export(), "t,0,3\n")
+        self.assertEqual(export(), "t,0,4\n")
 
     def test_topics_are_extended_and_listed_by_their_minimum(self):
         def topics(*args):

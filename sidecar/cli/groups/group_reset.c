@@ -145,10 +145,21 @@ static int select_rows(struct cluster *c, const char *group, const struct reset_
                     (target->kind != RESET_TO_CURRENT || rows[i].committed.offset >= 0))
                         rows[n++] = rows[i];
         v->rows.len = n * sizeof(*rows);
-        return r == 0 && n == 0
-                       ? group_fail(c, "group '%s' has no committed offsets; name a topic with --topic",
-                                    group)
-                       : r;
+        if (r != 0 || n > 0)
+                return r;
+        return group_fail(c, "group '%s' has no committed offsets%s", group,
+                          o->topics.n > 0 ? " for those partitions" : "; name a topic with --topic");
+}
+
+/* It asks no leader, so the offsets can be saved while a partition is offline. */
+static int plan_current(struct cluster *c, const struct group_view *v, struct offset_lookup **ret)
+{
+        *ret = arena_alloc(&c->arena, group_view_size(v), sizeof(**ret));
+        if (!*ret)
+                return -ENOMEM;
+        for (size_t i = 0; i < group_view_size(v); i++)
+                (*ret)[i] = ((const struct group_row *)v->rows.data)[i].committed;
+        return 0;
 }
 
 static int plan(struct cluster *c, const struct group_view *v, struct reset_target target,
@@ -178,9 +189,7 @@ static int plan(struct cluster *c, const struct group_view *v, struct reset_targ
                         offset = now->offset + MIN(offset, INT64_MAX - now->offset);
                 if (target.kind == RESET_TO_ROWS) /* both are sorted alike */
                         offset = ((const struct offset_row *)target.rows.data)[i].offset;
-                ends[i].offset = target.kind == RESET_TO_CURRENT
-                                         ? now->offset
-                                         : MAX(starts[i].offset, MIN(offset, ends[i].offset));
+                ends[i].offset = MAX(starts[i].offset, MIN(offset, ends[i].offset));
                 if (target.kind == RESET_TO_ROWS && ends[i].offset != offset)
                         (void)cli_fail(
                                 0, c->verb,
@@ -256,7 +265,8 @@ int reset_run(struct cluster *c, const char *group, const struct reset_options *
         int r = select_rows(c, group, o, &target, &v);
 
         if (r == 0)
-                r = plan(c, &v, target, &offsets);
+                r = target.kind == RESET_TO_CURRENT ? plan_current(c, &v, &offsets)
+                                                    : plan(c, &v, target, &offsets);
         if (offsets && o->execute)
                 r = commit(c, group, offsets, group_view_size(&v));
         for (size_t i = 0; offsets && r == 0 && o->export && i < group_view_size(&v); i++)

@@ -105,10 +105,11 @@ int offset_file_parse(char *text, const char *group, struct buf *out, struct rea
                 const char *problem;
                 struct offset_row row;
                 struct fields f;
+                const bool is_excel_hint = number == 1 && strncmp(line, "sep=", 4) == 0 && strlen(line) == 5;
                 bool is_split = split(line, &f);
 
                 rest = has_crlf ? rest + 1 : rest;
-                if (is_split && f.n == 0)
+                if (is_excel_hint || (is_split && f.n == 0))
                         continue;
                 /* A thousands separator would otherwise pass for a row of another group. */
                 if (!is_split || f.n < 3 || (columns > 0 && f.n != columns))
