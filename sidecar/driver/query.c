@@ -62,7 +62,10 @@ static void explain_failure(enum driver_op op, const struct controller_result *r
         /* A drain's status line has no space for the whole URL. */
         bool brief = url[0] && (driver_op_is_drain(op) || op == DRIVER_OWN_STATUS);
 
-        if (r->raw->error < 0 && brief)
+        if (r->raw->error == -EACCES && r->raw->detail[0] &&
+            brief) /* it concerns a certificate, not a permission */
+                (void)snprintf(out, MESSAGE_SIZE, "%s: %s", r->base, r->raw->detail);
+        else if (r->raw->error < 0 && brief)
                 (void)snprintf(out, MESSAGE_SIZE, "%s: %s%s%s", r->base, strerrordesc_np(-r->error),
                                r->raw->detail[0] ? ": " : "", r->raw->detail);
         else if (r->raw->error < 0)

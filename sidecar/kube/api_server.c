@@ -39,12 +39,10 @@ int api_read_line(const char *path, char *out, size_t size)
         int r;
 
         buf_init(&b, size + 8);
-        r = fs_read_file(path, size, &b);
+        r = fs_read_text(path, size, &b);
         if (r < 0)
                 return r;
-        text = buf_cstr(&b);
-        if (!text)
-                return -ENOMEM;
+        text = (const char *)b.data;
         len = strcspn(text, "\r\n");
         if (len == 0 || len >= size || text[len + strspn(text + len, "\r\n")] != '\0')
                 return -EINVAL;

@@ -167,10 +167,10 @@ static int load_token(struct kube_login *l, struct reason *why)
 
         t->len = 0;
         if (l->token_file && l->token_file[0]) {
-                r = fs_read_file(l->token_file, FILE_BYTES, t);
+                r = fs_read_text(l->token_file, FILE_BYTES, t);
                 if (r < 0 && !given)
                         return reason_set(why, "cannot read the token file %.300s: %s", l->token_file,
-                                          strerror(-r));
+                                          fs_text_error(r));
         }
         if (r < 0) {
                 t->len = 0;
