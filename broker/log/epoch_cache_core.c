@@ -70,7 +70,7 @@ bool epoch_cache_truncate_from_start(struct epoch_cache *c, int64_t offset)
 
         while (drop + 1 < c->n && c->entries[drop + 1].start_offset <= offset)
                 drop++;
-        if (c->n == 0 || c->entries[drop].start_offset >= offset)
+        if (c->n == 0 || c->entries[0].start_offset >= offset)
                 return false;
         c->n -= drop;
         memmove(c->entries, c->entries + drop, c->n * sizeof(*c->entries));

@@ -115,6 +115,18 @@ class Deletion(StoredCase):
         self.start_stopped()
         self.assertEqual(self.count_records("again"), 1)
 
+    def test_a_deletion_up_to_the_start_of_a_leader_epoch_survives_a_crash(self):
+        self.place("boundary", [(1, 2)], 1)
+        self.write("boundary")
+        self.cluster[2].stop()
+        c.wait_for("it has left the ISR", lambda: (p := self.cluster.partitions("boundary")) and p[0]["isr"] == [1])
+        self.write("boundary")
+        with Link(self.cluster[1], 60) as link:
+            link.ask(DELETE_RECORDS, 0, k.array([k.string("boundary") + k.array([k.i32(0) + k.i64(1)])]) + k.i32(50000))
+        self.cluster[1].kill()
+        self.start_stopped()
+        self.assertEqual(self.count_records("boundary"), 1)
+
     def test_a_replica_that_missed_a_deletion_has_stored_it_when_it_joins_the_isr(self):
         self.place("missed", [(1, 2, 3)])
         for _ in range(3):

@@ -98,6 +98,10 @@ static void truncation_forgets_epochs_at_either_end(void **state)
         assert_false(epoch_cache_truncate_from_start(&c, 15));
         assert_int_equal(epoch_cache_at(&c, 14), -1);
         assert_int_equal(epoch_cache_at(&c, 15), 3);
+
+        assert_int_equal(epoch_cache_assign(&c, 7, 30), 1);
+        assert_true(epoch_cache_truncate_from_start(&c, 30));
+        assert_true(c.n == 1 && c.entries[0].epoch == 7 && c.entries[0].start_offset == 30);
 }
 
 static void the_checkpoint_gives_back_what_was_written(void **state)
