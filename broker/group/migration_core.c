@@ -280,7 +280,8 @@ bool migration_is_replaced(const struct group *g, struct wire_str member_id, str
         const struct classic_member *classic;
         const struct consumer_member *consumer;
 
-        if (!g || instance_id.len < 0)
+        /* Without a member ID, the instance's own process is between two joins. */
+        if (!g || instance_id.len < 0 || member_id.len <= 0)
                 return false;
         classic = g->classic ? find_named(g->classic->instances, instance_id) : NULL;
         consumer = consumer_find_member(g, member_id, instance_id);

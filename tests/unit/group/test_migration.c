@@ -189,6 +189,7 @@ static void a_replaced_static_member_is_fenced_in_either_direction(void **state)
 
         assert_true(migration_is_replaced(group_of(r), old.id, wire_str("i")));
         assert_false(migration_is_replaced(group_of(r), old.id, WIRE_NULL_STR));
+        assert_false(migration_is_replaced(group_of(r), wire_str(""), wire_str("i")));
         (void)join(r, &(struct rig_consumer){.instance = "i"});
         assert_non_null(group_of(r)->classic);
         assert_int_equal(beat_as(r, "i", epoch, ALL)->error_code, KAFKA_FENCED_INSTANCE_ID);
