@@ -103,11 +103,14 @@ static bool is_wanted(const struct listing *l, const struct metadata_response_to
         const struct topics_list_options *o = l->o;
         bool under = p->isr_nodes.n < factor_of(l, t, p);
         bool unavailable = p->leader_id < 0 || !cluster_is_live(l->m, p->leader_id);
+        /* A rising replication factor raises the minimum only when its replicas have been added. */
+        bool is_growing = !under && factor_of(l, t, p) < p->replica_nodes.n;
 
         if (!has_filter(o))
                 return true;
         return (o->under_replicated && under) || (o->unavailable && unavailable) ||
-               (o->under_min_isr && (unavailable || p->isr_nodes.n < l->min_isrs[t - l->m->topics.items]));
+               (o->under_min_isr &&
+                (unavailable || (!is_growing && p->isr_nodes.n < l->min_isrs[t - l->m->topics.items])));
 }
 
 static void print_ids(const char *label, const int32_t *ids, int32_t n)
@@ -242,7 +245,7 @@ int topics_list(struct cluster *c, const struct topics_list_options *o)
                 r = ask_min_isrs(c, &l);
         if (r < 0)
                 return cluster_fail(c, r);
-        if (o->under_replicated || (o->heading && !o->json))
+        if (o->under_replicated || o->under_min_isr || (o->heading && !o->json))
                 ask_moving(c, &l);
         if (o->json)
                 print_json(&l);
