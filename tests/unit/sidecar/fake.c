@@ -31,7 +31,7 @@ void fake_start(struct fake *f, const char *spec)
                 (void)dup2(in[0], STDIN_FILENO);
                 (void)dup2(out[1], STDOUT_FILENO);
                 (void)unsetenv("LD_PRELOAD"); /* the interpreter is not instrumented */
-                (void)execl("/usr/bin/python3", "/usr/bin/python3", FAKE_CONTROLLER, spec, (char *)NULL);
+                (void)execlp("python3", "python3", FAKE_CONTROLLER, spec, (char *)NULL);
                 _exit(127);
         }
         (void)close(in[0]);
