@@ -306,6 +306,7 @@ static void fill_partition(struct fetch_op *op, const struct fetch_part *part, c
         out->diverging_epoch.epoch = s->diverging_epoch;
         out->diverging_epoch.end_offset = s->diverging_end_offset;
         out->source = s->source;
+        out->has_unprotected = s->has_unprotected;
         out->aborted_transactions.n = -1;
         out->records = (struct wire_bytes){.data = part->read_n == 0 ? empty
                                                    : part->loan      ? NULL

@@ -466,6 +466,7 @@ static void on_partition(struct fetch_entry *e, const struct fetch_response_part
                 .leader_hw = a->high_watermark,
                 .leader_log_start = a->log_start_offset,
                 .source = a->source,
+                .has_unprotected = a->has_unprotected,
         };
         bool moves = a->records.len > 0 || a->log_start_offset > e->position.log_start_offset;
         enum follower_action action = FOLLOWER_IGNORE;

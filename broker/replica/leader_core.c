@@ -179,11 +179,16 @@ static void maybe_advance_hw(struct leader *l, int64_t now_ms, struct leader_eff
 
 /* --- proposals --- */
 
+bool leader_has_unprotected(const struct leader *l)
+{
+        return l->unprotected_end > l->hw;
+}
+
 /* Eligible replicas outside the ISR exist only below the minimum, and have everything up to the high
  * watermark. */
 static bool has_uncopied(const struct leader *l)
 {
-        return l->unprotected_end > l->hw && leader_isr_size(l) < leader_effective_min_isr(l);
+        return leader_has_unprotected(l) && leader_isr_size(l) < leader_effective_min_isr(l);
 }
 
 bool leader_owes_uncopied(const struct leader *l)
@@ -258,13 +263,6 @@ static void start_replica(struct leader_replica *r, const struct leader_start *s
                 r->link = links_get(s->links, r->id);
 }
 
-/* The log does not show which of its records had acks=1, and a follower that lacks them stays eligible if it
- * leaves the ISR. Without a follower, the previous leader has left last, and has them all. */
-static int64_t inherited_end(const struct leader_start *s)
-{
-        return s->n_isr > 1 && !s->cluster_stops ? s->leo : 0;
-}
-
 int leader_begin(struct leader *l, const struct leader_start *s, struct leader_effects *ret)
 {
         bool same_epoch = s->was_leader && s->epoch == l->epoch; /* only the ISR changed (KAFKA-15021) */
@@ -300,7 +298,7 @@ int leader_begin(struct leader *l, const struct leader_start *s, struct leader_e
                 .synced = s->synced,
                 .syncs_alone = s->syncs_alone,
                 .durable_end = s->leo,
-                .unprotected_end = s->was_leader ? l->unprotected_end : inherited_end(s),
+                .unprotected_end = s->was_leader ? l->unprotected_end : MIN(s->unprotected_end, s->leo),
                 .proposal = l->proposal + 1, /* answers to the old epoch's proposals match nothing */
                 .replicas = replicas,
                 .n_replicas = n,

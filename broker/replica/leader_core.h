@@ -82,7 +82,7 @@ struct leader_start {
         bool was_leader; /* has not followed since @l began. What it knows of the followers' logs still holds
                                     when @epoch is the next one */
         bool may_commit;
-        bool cluster_stops; /* its followers have therefore copied the records with acks=1: last_records.h */
+        int64_t unprotected_end; /* of what it has copied as a follower; see leader_has_unprotected() */
 };
 
 /* Begin (or go on) leading in a new epoch, or adopt a newer ISR of the same epoch. @l is zeroed or was begun
@@ -94,6 +94,9 @@ void leader_on_append(struct leader *l, int64_t leo, int64_t now_ms, struct lead
 
 /* The last append had acks=0 or acks=1. Adds to the effects of leader_on_append(). */
 void leader_on_unprotected_append(struct leader *l, struct leader_effects *ret);
+/* Whether records with acks=0 or acks=1 may lie above the high watermark. A log does not show that, so
+ * followers are told, in case they become the leader. */
+bool leader_has_unprotected(const struct leader *l);
 /* Whether acks=1 must wait for the controller. Below min.insync.replicas, it could otherwise replace this
  * leader with an eligible replica that lacks the records. A proposal, if need be of the same ISR, tells it
  * not to. */

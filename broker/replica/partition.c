@@ -310,7 +310,7 @@ static int begin_leading(struct partition *p, const struct partition_assignment 
                 .synced = partition_log_recovery_point(p->log),
                 .now_ms = now_ms,
                 .controller_epoch = a->controller_epoch,
-                .cluster_stops = atomic_load(&p->env->cluster_stops),
+                .unprotected_end = p->copied_unprotected_end,
                 .was_leader = p->role == REPLICA_LEADER,
                 .may_commit = lease,
         };

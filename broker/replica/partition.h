@@ -85,8 +85,10 @@ struct partition {
          * moves on; what was appended in another term may be gone (R73). */
         uint32_t term;
         int64_t hw;
-        int64_t leader_hw;            /* follower: in the last response of this leader; -1: none yet */
-        int64_t leader_shared_offset; /* of the same response */
+        int64_t leader_hw;              /* follower: in the last response of this leader; -1: none yet */
+        int64_t copied_unprotected_end; /* follower: where its log ended when the leader last had unprotected
+                                           records */
+        int64_t leader_shared_offset;   /* of the same response */
         /* Why and when Produce was refused last, or leadership began; when a gap was first found: see
          * partition.c, GAP_GRACE_MS. */
         int16_t refusal;
@@ -292,10 +294,11 @@ struct partition_fetch_state {
         bool redirects; /* the consumer is to read from `read_replica` instead */
         int32_t read_replica;
         struct source_report source;
-        uint32_t changes; /* the partition's count that this is the state of */
-        bool throttled;   /* for a follower that is not in sync, of a partition whose throttle counts here */
-        bool at_rest;     /* nothing to read, nothing to commit, nobody to take into the ISR: until the next
-                             change     a fetch would find and do nothing */
+        bool has_unprotected; /* for a follower: leader_has_unprotected() */
+        uint32_t changes;     /* the partition's count that this is the state of */
+        bool throttled; /* for a follower that is not in sync, of a partition whose throttle counts here */
+        bool at_rest;   /* nothing to read, nothing to commit, nobody to take into the ISR: until the next
+                           change     a fetch would find and do nothing */
 };
 /* May it be served, and with how much? @lease: asked by the caller, once for all partitions of a request
  * (F2). Progress of a follower is recorded only by partition_fetch_begin(), once a request. */
@@ -333,6 +336,7 @@ struct partition_answer {
         struct wire_bytes records;
         int64_t leader_hw, leader_log_start;
         struct source_report source;
+        bool has_unprotected;
 };
 /* Handle what the leader answered to a fetch made in @leader_epoch. *ret_action says what was found; append
  * and truncation have been done. -ESTALE: role or epoch changed meanwhile, ignore; -EBADMSG: bad records, ask

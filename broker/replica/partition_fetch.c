@@ -190,6 +190,8 @@ static void check_locked(struct partition *p, const struct partition_fetch *f, b
         ret->throttled =
                 ret->is_new_replica && atomic_load_explicit(&p->leader_throttled, memory_order_relaxed);
         ret->source = partition_source_report(p, f);
+        ret->has_unprotected =
+                f->replica_id >= 0 && p->role == REPLICA_LEADER && leader_has_unprotected(&p->leader);
         ret->log_start_offset = partition_log_start_offset(p->log);
         ret->error = check_history(p, f, ret);
         if (ret->error != KAFKA_NONE || ret->diverging_epoch >= 0)

@@ -211,6 +211,7 @@ static int append_locked(struct partition *p, const struct partition_answer *a)
         log = log_state(p);
         p->truncation_refused = false;
         p->leader_hw = a->leader_hw;
+        p->copied_unprotected_end = a->has_unprotected ? log.end_offset : 0;
         p->hw = follower_high_watermark(&log, a->leader_hw);
         partition_log_note_high_watermark(p->log, p->hw);
         if (log.end_offset >= a->leader_hw)

@@ -101,6 +101,7 @@ static const struct wire_field fetch_response_partition_fields[] = {
         FIELD(fetch_response_partition, preferred_read_replica, INT32, 11, LAST, DEFAULT(-1)),
         FIELD(fetch_response_partition, records, RECORDS, 0, LAST, NULL_FROM(0), DEFAULT_NULL),
         STRUCT(fetch_response_partition, source, source_report, 12, LAST, TAG(7300), IGNORABLE),
+        FIELD(fetch_response_partition, has_unprotected, BOOL, 12, LAST, TAG(7301), IGNORABLE),
 };
 const struct wire_struct fetch_response_partition_wire = STRUCT_TABLE(fetch_response_partition);
 

@@ -92,6 +92,7 @@ struct fetch_response_partition {
         int32_t preferred_read_replica;                                             /* v11+, default -1 */
         struct wire_bytes records;                                                  /* may be null */
         struct source_report source;                                                /* v12+, Stepdown's */
+        bool has_unprotected; /* likewise, to a follower: see leader_has_unprotected() */
 };
 
 struct fetch_response_topic {

@@ -42,7 +42,7 @@ static void lead(struct broker *b, const order *o)
                                                          .leo = r->end,
                                                          .hw = r->hw,
                                                          .now_ms = time_ms,
-                                                         .cluster_stops = b->cluster_stops,
+                                                         .unprotected_end = r->m.copied_unprotected_end,
                                                          .was_leader = r->m.role == ROLE_LEADER,
                                                          .may_commit = zk_lease_valid(b->zk)},
                                   &e);

@@ -58,6 +58,7 @@ static void take_entry(const struct lane *lane, int32_t partition)
                 r->log[r->end++].stored_ms = time_ms;
         }
         r->hw = follower_high_watermark(&(struct follower_log){.end_offset = r->end, .hw = r->hw}, e->hw);
+        r->m.copied_unprotected_end = e->has_unprotected ? r->end : 0;
 }
 
 static void on_response(struct event *event)
@@ -107,6 +108,7 @@ static int fill_entry(const struct lane *lane, int32_t partition, struct lane_en
         if (!is_sound(e))
                 return 0;
         e->hw = r->hw;
+        e->has_unprotected = leader_has_unprotected(&r->m.leader);
         while (e->offset + e->n_records < r->end && e->n_records < (int32_t)ARRAY_SIZE(e->records) &&
                n_large + r->log[e->offset + e->n_records].is_large <= 1) {
                 e->records[e->n_records] = r->log[e->offset + e->n_records];

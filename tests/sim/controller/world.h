@@ -54,6 +54,7 @@ struct replica {
                 struct leader leader;
                 struct transfer transfer;
                 struct write_window window;
+                int32_t copied_unprotected_end; /* as in struct partition */
                 int32_t unanswered; /* the first offset whose producer may still await a response */
         } m;
 };
@@ -69,6 +70,7 @@ struct lane {
         struct link_response response;
         uint32_t response_life; /* of the leader that sent it */
         struct lane_entry {
+                bool has_unprotected;
                 bool is_used;
                 int32_t leader_epoch, offset, last_epoch;
                 int16_t error;

@@ -31,6 +31,7 @@ static struct lai leader_alone(struct pair *t, int32_t partition)
 
 static void fill_leader(struct pair *t)
 {
+        list_replicas(&t->peers[0].node, "");
         for (int32_t p = 0; p < PARTITIONS; p++) {
                 struct lai l = leader_alone(t, p);
 

@@ -349,6 +349,9 @@ static void a_leader_that_cannot_read_its_log_gives_way_if_others_have_it(void *
         struct node *n = *state;
         struct replica_info i;
 
+        assert_int_equal(replica_manager_set_topic_config(
+                                 n->rm, TOPIC, &(struct replica_topic_config){.replication.min_isr = 1}),
+                         0);
         assert_int_equal(lai(n, &(struct lai){.leader = 1, .epoch = 5, .isr = (int32_t[]){1}, .n_isr = 1}),
                          KAFKA_NONE);
         assert_int_equal(produce_now(n, 1), KAFKA_NONE);

@@ -887,15 +887,20 @@ static void earlier_records_are_reported_when_the_isr_falls_below_the_minimum(vo
 static void inherited_records_are_reported_if_a_follower_leaves_without_them(void **state)
 {
         (void)state;
-        for (int n_isr = 1; n_isr <= 2; n_isr++) {
-                struct leader l = leading(three, n_isr, 12, 10);
-                struct leader_start s = start_of(6, three, 1, 12, 10);
+        for (int is_unprotected = 0; is_unprotected < 2; is_unprotected++) {
+                struct leader_start s = start_of(5, three, 2, 12, 10);
                 struct leader_effects e;
+                struct leader l = {};
 
                 s.min_isr = 2;
+                s.unprotected_end = is_unprotected ? 12 : 0;
+                assert_int_equal(leader_begin(&l, &s, &e), 0);
+                assert_false(e.propose);
+                s.epoch++;
+                s.n_isr = 1;
                 s.was_leader = true;
                 assert_int_equal(leader_begin(&l, &s, &e), 0);
-                assert_int_equal(e.propose, n_isr == 2);
+                assert_int_equal(e.propose, is_unprotected);
                 leader_done(&l);
         }
 }
