@@ -266,25 +266,17 @@ static bool await_volumes(const struct survey *s, replica_filter filter, struct 
         return ret->n_awaited > 0;
 }
 
-/* A member of the ISR that has more than @intact, which includes every committed record. Or NULL. */
-static const struct election_replica *longer_isr_member(const struct survey *s,
-                                                        const struct election_replica *intact)
-{
-        const struct election_replica *r = best_log(s, isr_member);
-
-        /* With an earlier epoch, it would be an old copy with records that were replaced since. */
-        return r && may_be_complete(s, r) && r->report.end_offset > intact->report.end_offset &&
-                               r->report.last_epoch >= intact->report.last_epoch
-                       ? r
-                       : NULL;
-}
-
 /* Any leader from outside the ISR would discard acknowledged records, and use their offsets again. */
 static bool keep_uncopied(const struct survey *s, const struct election_replica *intact, struct recovery *ret)
 {
-        return await_reports(s, isr_member, ret) || await_brokers(s, isr_member, ret) ||
-               await_volumes(s, isr_member, ret) ||
-               (intact && elect(longer_isr_member(s, intact), RECOVERY_COMPARED, ret));
+        const struct election_replica *member = best_log(s, isr_member);
+
+        if (await_reports(s, isr_member, ret) || await_brokers(s, isr_member, ret) ||
+            await_volumes(s, isr_member, ret))
+                return true;
+        /* @intact has every committed record, and so has a better log. */
+        return intact && member && may_be_complete(s, member) && is_better(s, member, intact) &&
+               elect(member, RECOVERY_COMPARED, ret);
 }
 
 static void decide_safely(const struct survey *s, struct recovery *ret)

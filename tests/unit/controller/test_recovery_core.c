@@ -349,6 +349,9 @@ static void a_crashed_leader_that_is_back_with_more_precedes_an_intact_replica(v
                 assert_int_not_equal(elected(&f), 1);
                 reports(&f, 0, LOG_UNVERIFIED, 4, 60, 0);
         }
+        reports(&f, 1, LOG_INTACT, 3, 70, 50); /* with records that were never committed */
+        assert_int_equal(elected(&f), 0);
+        reports(&f, 1, LOG_INTACT, 3, 50, 50);
         reports(&f, 0, LOG_UNVERIFIED, 2, 60, 0);
         assert_int_equal(elected(&f), 1);
         reports(&f, 0, LOG_DAMAGED, 4, 60, 0);
