@@ -6,6 +6,7 @@ stops it. All members of a group append their events to one file, whose order is
 """
 
 import collections
+import contextlib
 import itertools
 import shutil
 import subprocess
@@ -131,9 +132,12 @@ class Migration:
         return {row["GroupType"].lower() for row in listed if row["GroupId"] in [g.name for g in groups]}
 
     def bring_back(self, broker):
+        def is_in_sync():
+            with contextlib.suppress(EOFError):  # a Stepdown broker closes connections until it has the metadata
+                return all(len(p["isr"]) == 3 for b in self.cluster.brokers for p in metadata(b).values())
+
         broker.start()
-        c.wait_for("all replicas are in sync", lambda: all(
-            len(p["isr"]) == 3 for b in self.cluster.brokers for p in metadata(b).values()), 180, 0.2)
+        c.wait_for("all replicas are in sync", is_in_sync, 180, 0.2)
 
     def deploy(self, groups, protocol):
         """The first new member converts the group, and so does the departure of the last."""
