@@ -356,7 +356,7 @@ struct partition_proposal {
         struct {
                 int32_t id;
                 int64_t broker_epoch;
-        } *isr; /* in the arena */
+        } * isr; /* in the arena */
         int32_t n_isr;
         bool has_uncopied;
 };

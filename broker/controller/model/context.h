@@ -49,7 +49,7 @@ struct ctx_broker {
         struct { /* (partition, slot) of each replica it hosts; order is arbitrary */
                 uint32_t partition;
                 uint16_t slot;
-        } *hosted;
+        } * hosted;
         size_t n_hosted, hosted_capacity;
         int32_t leaders, leaders_multi; /* partitions led; of them with RF > 1 (R16) */
         int32_t planned;                /* leaderships in flight towards it, minus those away from it (D6) */
