@@ -172,7 +172,7 @@ static int reject_repeated(const struct alter_client_quotas_request *req,
                 return -ENOMEM;
         for (int32_t i = 0; i < req->entries.n; i++) {
                 struct alter_client_quotas_response_entry *out = &res->entries.items[i], *first;
-                cleanup_with(buf_donep) struct buf key;
+                cleanup_with(buf_donep) struct buf key = {};
                 struct quota_entity e = {0};
 
                 buf_init(&key, SIZE_MAX);

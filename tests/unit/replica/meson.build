@@ -1,4 +1,4 @@
-foreach name : ['failover_core', 'fate_core', 'fetch_allowance', 'fetch_share_core', 'leader_core', 'link_core', 'follower_core', 'follower_report_core', 'fresh_copy_core', 'partition_table', 'purgatory', 'metadata_cache', 'sighting_core', 'throttle_core', 'transfer_core', 'uncommitted_core', 'write_window_core']
+foreach name : ['failover_core', 'fate_core', 'fetch_allowance', 'fetch_share_core', 'leader_core', 'link_core', 'follower_core', 'follower_report_core', 'fresh_copy_core', 'partition_table', 'purgatory', 'metadata_cache', 'sighting_core', 'throttle_core', 'transfer_core', 'uncommitted_core', 'uncopied', 'write_window_core']
     exe = executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [replica_dep, cmocka_dep])
     test('replica/' + name, exe, suite: 'unit', protocol: 'exitcode')
 endforeach

@@ -834,93 +834,6 @@ static void a_deletion_waits_only_for_the_isr(void **state)
         leader_done(&l);
 }
 
-/* --- records that only the ISR has --- */
-
-static struct leader_effects append_unprotected(struct leader *l, int64_t leo)
-{
-        struct leader_effects e = append(l, leo, 0);
-
-        leader_on_unprotected_append(l, &e);
-        return e;
-}
-
-static void below_the_minimum_acks_1_waits_once_for_the_controller(void **state)
-{
-        struct leader l = leading(three, 1, 10, 10);
-        struct leader_effects e;
-
-        (void)state;
-        leader_set_min_isr(&l, 2, 0, &e);
-        assert_false(append(&l, 11, 0).propose);
-        assert_true(append_unprotected(&l, 12).propose && l.proposes_uncopied && proposed(&l, 1));
-        assert_true(answer(&l, KAFKA_NOT_CONTROLLER, NULL, 0, 0).retry && leader_owes_uncopied(&l));
-        assert_false(answer(&l, KAFKA_NONE, three, 1, 11).propose || leader_owes_uncopied(&l));
-        assert_false(append_unprotected(&l, 13).propose || leader_owes_uncopied(&l));
-        leader_done(&l);
-}
-
-static void earlier_records_are_reported_when_the_isr_falls_below_the_minimum(void **state)
-{
-        (void)state;
-        for (int cause = 0; cause < 3; cause++) {
-                struct leader l = leading(three, 2, 10, 10);
-                struct leader_start s = start_of(6, three, 1, 12, 10);
-                struct leader_effects e;
-
-                leader_set_min_isr(&l, 2, 0, &e);
-                assert_false(append_unprotected(&l, 12).propose || leader_owes_uncopied(&l));
-                s.min_isr = 2;
-                s.was_leader = true;
-                if (cause == 0) {
-                        assert_int_equal(leader_begin(&l, &s, &e), 0);
-                } else if (cause == 1) {
-                        leader_set_min_isr(&l, 3, 0, &e);
-                } else {
-                        assert_true(tick(&l, LAG + 1).propose);
-                        e = answer(&l, KAFKA_NONE, three, 1, 11);
-                }
-                assert_true(e.propose && l.proposes_uncopied && leader_owes_uncopied(&l));
-                leader_done(&l);
-        }
-}
-
-static void inherited_records_are_reported_if_a_follower_leaves_without_them(void **state)
-{
-        (void)state;
-        for (int is_unprotected = 0; is_unprotected < 2; is_unprotected++) {
-                struct leader_start s = start_of(5, three, 2, 12, 10);
-                struct leader_effects e;
-                struct leader l = {};
-
-                s.min_isr = 2;
-                s.unprotected_end = is_unprotected ? 12 : 0;
-                assert_int_equal(leader_begin(&l, &s, &e), 0);
-                assert_false(e.propose);
-                s.epoch++;
-                s.n_isr = 1;
-                s.was_leader = true;
-                assert_int_equal(leader_begin(&l, &s, &e), 0);
-                assert_int_equal(e.propose, is_unprotected);
-                leader_done(&l);
-        }
-}
-
-static void a_new_controller_gets_the_report_again(void **state)
-{
-        struct leader l = leading(three, 1, 10, 10);
-        struct leader_effects e;
-
-        (void)state;
-        leader_set_min_isr(&l, 2, 0, &e);
-        (void)append_unprotected(&l, 12);
-        (void)answer(&l, KAFKA_NONE, three, 1, 10);
-        leader_on_controller(&l, 0, &e);
-        assert_false(e.propose);
-        leader_on_controller(&l, 1, &e);
-        assert_true(e.propose && l.proposes_uncopied && leader_owes_uncopied(&l));
-        leader_done(&l);
-}
-
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -968,10 +881,6 @@ int main(void)
                 cmocka_unit_test(a_new_epoch_of_the_same_leader_gives_a_stuck_follower_no_more_time),
                 cmocka_unit_test(below_the_minimum_a_follower_joins_only_when_it_has_caught_up),
                 cmocka_unit_test(a_deletion_waits_only_for_the_isr),
-                cmocka_unit_test(below_the_minimum_acks_1_waits_once_for_the_controller),
-                cmocka_unit_test(earlier_records_are_reported_when_the_isr_falls_below_the_minimum),
-                cmocka_unit_test(inherited_records_are_reported_if_a_follower_leaves_without_them),
-                cmocka_unit_test(a_new_controller_gets_the_report_again),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -70,12 +70,32 @@ static void a_draining_follower_outside_the_isr_delays_no_write(void **state)
         }
 }
 
+static void a_small_isr_acknowledges_acks_1_once_the_controller_knows(void **state)
+{
+        struct node *n = *state;
+        struct outcome o;
+
+        assert_int_equal(lai(n, &(struct lai){.leader = 1, .epoch = 5, .isr = (int32_t[]){1}, .n_isr = 1}),
+                         KAFKA_NONE);
+        outcome_init(&o);
+        produce(n, 1, 60000, &o);
+        assert_true(proposal_arrived(n));
+        assert_false(outcome_arrived(&o));
+        answer_proposal(n, KAFKA_NONE, 1);
+        outcome_await(&o);
+        assert_int_equal(produced(&o)->error_code, KAFKA_NONE);
+        outcome_done(&o);
+        assert_int_equal(produce_now(n, 1), KAFKA_NONE);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(a_proposal_for_which_there_was_no_memory_is_made_later,
                                                 node_setup, node_teardown),
                 cmocka_unit_test_setup_teardown(a_draining_follower_outside_the_isr_delays_no_write,
+                                                node_setup, node_teardown),
+                cmocka_unit_test_setup_teardown(a_small_isr_acknowledges_acks_1_once_the_controller_knows,
                                                 node_setup, node_teardown),
         };
 

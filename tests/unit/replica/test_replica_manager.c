@@ -212,24 +212,6 @@ static void a_small_isr_refuses_before_the_append(void **state)
         assert_int_equal(i.end_offset, 0); /* I11 */
 }
 
-static void a_small_isr_acknowledges_acks_1_once_the_controller_knows(void **state)
-{
-        struct node *n = *state;
-        struct outcome o;
-
-        assert_int_equal(lai(n, &(struct lai){.leader = 1, .epoch = 5, .isr = only_me, .n_isr = 1}),
-                         KAFKA_NONE);
-        outcome_init(&o);
-        produce(n, 1, 60000, &o);
-        assert_true(proposal_arrived(n));
-        assert_false(outcome_arrived(&o));
-        answer_proposal(n, KAFKA_NONE, 1);
-        outcome_await(&o);
-        assert_int_equal(produced(&o)->error_code, KAFKA_NONE);
-        outcome_done(&o);
-        assert_int_equal(produce_now(n, 1), KAFKA_NONE);
-}
-
 static void min_isr_of_a_topic_counts(void **state)
 {
         struct node *n = *state;
@@ -875,7 +857,6 @@ int main(void)
                 TEST(acks_all_waits_for_the_whole_isr),
                 TEST(acks_all_times_out_per_partition),
                 TEST(a_small_isr_refuses_before_the_append),
-                TEST(a_small_isr_acknowledges_acks_1_once_the_controller_knows),
                 TEST(min_isr_of_a_topic_counts),
                 TEST(a_committed_shrink_below_min_isr_answers_after_append),
                 TEST(a_single_replica_commits_alone),
