@@ -95,7 +95,7 @@ class BeforeTheIsrShrinks(LinkCase):
 class FiveBrokers(LinkCase):
     brokers = 5
 
-    def test_a_leader_without_followers_keeps_its_partition_until_it_is_killed(self):
+    def test_a_leader_without_followers_keeps_its_partition_and_is_awaited_after_a_crash(self):
         leader, first, second = self.leader, *self.further
         self.create([leader, first, second])
         with network.blocking([(first, leader), (second, leader), (leader, first), (leader, second)]):
@@ -104,6 +104,8 @@ class FiveBrokers(LinkCase):
                        and leader.metric("stepdown_under_min_isr_partitions"))
             self.write(leader, acks=1)
             leader.kill(missed=True)
-            (successor,) = c.wait_for("a follower takes over",
-                                      lambda: [b for b in self.further if self.leaders(b.id, self.topic)])
-            self.write(successor)
+            c.wait_for("the partition waits for the only broker with those records", lambda: [
+                p for p in self.cluster.partitions(self.topic) or [] if p.get("awaited_brokers") == [leader.id]])
+        leader.start()
+        c.wait_for("it leads again", lambda: self.leaders(leader.id, self.topic))
+        self.write(leader, acks=1)
