@@ -27,7 +27,9 @@ enum transfer_state { TRANSFER_NONE, TRANSFER_CATCHING_UP, TRANSFER_SEALED };
 struct transfer {
         bool active;
         int32_t successor;
-        int64_t unprotected_end; /* the offset behind the last unprotected record */
+        /* The offset behind the last unprotected record. A transfer can afford to wait for every inherited
+         * record, so unlike struct leader it does not rely on what the previous leader has told. */
+        int64_t unprotected_end;
         int64_t mark;            /* what the successor must reach; at most unprotected_end */
         int64_t marked_ms, sealed_until_ms;
 };

@@ -354,6 +354,22 @@ static int take_all(const json_t *o, struct znode_slot *s)
         return r < 0 ? r : take_due(json_object_get(o, "leadership_due"), s);
 }
 
+void znode_slot_clear(struct znode_slot *s)
+{
+        s->shutdown = SHUTDOWN_OFF;
+        s->shutdown_epoch = s->last_held_ms = 0;
+        s->n_holders = s->n_waiting = s->n_ended = s->n_due = s->n_failures = 0;
+}
+
+struct znode_slot *znode_slot_new(void)
+{
+        struct znode_slot *s = malloc(sizeof(*s));
+
+        if (s)
+                znode_slot_clear(s);
+        return s;
+}
+
 void znode_slot_copy(struct znode_slot *to, const struct znode_slot *from)
 {
         to->shutdown = from->shutdown;

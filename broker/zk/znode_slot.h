@@ -115,7 +115,7 @@ enum shutdown_phase {
         N_SHUTDOWN_PHASES
 };
 
-/* About 400 KB: for the heap. A new member belongs in znode_slot_copy() too. */
+/* About 400 KB: for the heap. A new member belongs in znode_slot_copy() and znode_slot_clear() too. */
 struct znode_slot {
         enum shutdown_phase shutdown;
         int64_t shutdown_epoch; /* no broker epoch was higher when it was declared; 0: not stored */
@@ -130,6 +130,9 @@ struct znode_slot {
         int64_t last_held_ms; /* not in the znode; the controller's own clock */
 };
 
+/* An empty slot, for free(); NULL without memory. Neither function touches the entries. */
+struct znode_slot *znode_slot_new(void);
+void znode_slot_clear(struct znode_slot *s);
 /* Copies only the entries that are in use, because every poll of a drain takes a copy. */
 void znode_slot_copy(struct znode_slot *to, const struct znode_slot *from);
 /* Adds @broker to `due` unless it is there. A full list drops its oldest entry. */

@@ -526,8 +526,8 @@ int slot_init(struct controller *c)
         list_init(&s->parked);
         list_init(&c->drains->held);
         s->settle = (struct slot_op){.apply = settle_apply, .done = settle_done};
-        s->cur = calloc(1, sizeof(*s->cur));
-        s->next = calloc(1, sizeof(*s->next));
+        s->cur = znode_slot_new();
+        s->next = znode_slot_new();
         return s->cur && s->next ? 0 : -ENOMEM;
 }
 
@@ -544,7 +544,7 @@ void slot_forget(struct controller *c)
         drain_refuse_parked(c);
         client_listener_forget(c);
         if (s->cur)
-                memset(s->cur, 0, sizeof(*s->cur));
+                znode_slot_clear(s->cur);
         s->exists = false;
         s->demotions.n = 0;
         s->version = 0;
