@@ -180,7 +180,12 @@ struct loading {
  * counts. After a power failure during one deletion, that is still the offset of the previous one. */
 static int64_t credible_start(const struct managed_log *l, int64_t offset)
 {
+        const struct epoch_cache *epochs = &l->log->epochs;
+
         if (offset <= l->log->stored_epochs_start)
+                return offset;
+        /* Up to release 0.8, a deletion that ended where an epoch begins left the earlier entries. */
+        if (epoch_cache_at(epochs, offset - 1) != epoch_cache_at(epochs, offset))
                 return offset;
         slog_warning("log-start-ignored",
                      "log-start-offset-checkpoint contradicts the log; deleted records may reappear",

@@ -532,12 +532,12 @@ static void records_from_another_replica_are_compacted_again(void **state)
         pair_close(&p);
 }
 
-static void load_with_a_wrong_start(void **state, bool clean)
+static int64_t load_with_start(void **state, bool clean, const char *checkpoint)
 {
         struct log_manager_options o = {.log_dirs = *state, .broker_id = 1, .recovery_threads = 1};
-        static const char wrong[] = "0\n1\nt 0 90\n";
         struct log_manager *m;
         struct partition_log *l;
+        int64_t start;
 
         log_config_default(&o.defaults);
         assert_int_equal(log_manager_open(&o, "c", &m, NULL), 0);
@@ -548,21 +548,28 @@ static void load_with_a_wrong_start(void **state, bool clean)
                 assert_int_equal(log_manager_close_clean(m), 0);
         else
                 log_manager_free(m);
-        file_write(tmpdir_path(state, "log-start-offset-checkpoint"), wrong, strlen(wrong));
+        file_write(tmpdir_path(state, "log-start-offset-checkpoint"), checkpoint, strlen(checkpoint));
         assert_int_equal(log_manager_open(&o, "c", &m, NULL), 0);
         assert_int_equal(log_manager_get(m, "t", 0, false, &l), 0);
-        assert_in_range(partition_log_start_offset(l), 0, 10);
+        start = partition_log_start_offset(l);
         log_manager_free(m);
+        return start;
+}
+
+/* As release 0.8 leaves it: the epoch checkpoint still has the previous epoch. */
+static void a_stored_start_counts_where_an_epoch_begins(void **state)
+{
+        assert_int_equal(load_with_start(state, true, "0\n1\nt 0 50\n"), 50);
 }
 
 static void a_corrupt_log_start_checkpoint_deletes_nothing(void **state)
 {
-        load_with_a_wrong_start(state, true);
+        assert_in_range(load_with_start(state, true, "0\n1\nt 0 90\n"), 0, 10);
 }
 
 static void a_corrupt_log_start_checkpoint_deletes_nothing_after_a_crash(void **state)
 {
-        load_with_a_wrong_start(state, false);
+        assert_in_range(load_with_start(state, false, "0\n1\nt 0 90\n"), 0, 10);
 }
 
 /* Loses a whole segment of a log that Stepdown has compacted, and reopens the log. */
@@ -795,6 +802,7 @@ int main(void)
                 TEST(records_from_another_replica_are_compacted_again),
                 TEST(a_corrupt_log_start_checkpoint_deletes_nothing),
                 TEST(a_corrupt_log_start_checkpoint_deletes_nothing_after_a_crash),
+                TEST(a_stored_start_counts_where_an_epoch_begins),
                 TEST(a_compacted_segment_that_is_lost_after_a_crash_is_restored),
                 TEST(gaps_are_normal_again_after_apache_kafka_has_run),
                 TEST(giving_up_loses_only_the_corrupt_batch),
