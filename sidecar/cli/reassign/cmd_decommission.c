@@ -73,12 +73,10 @@ static int show_plan(struct decommission *d, const struct options *o)
         }
         if (d->plan.moves.n > 0)
                 reassign_size_print(&size, d->rate, stdout);
-        if (o->dry_run && d->plan.blocked > 0)
-                return cli_fail(d->plan.too_few_brokers ? CLI_FAILED : CLI_INCOMPLETE, d->c->verb, "%s",
-                                d->plan.problem);
-        if (o->dry_run && o->where.json)
+        status = o->dry_run ? decommission_require_progress(d) : CLI_OK;
+        if (status == CLI_OK && o->dry_run && o->where.json)
                 json_out_print(move_show_plan_json(result_json(d, "planned"), &d->plan, &size, d->rate));
-        return CLI_OK;
+        return status;
 }
 
 /* With the operator's rights, and only once. Returns a wait status. The command's output goes to stderr, so

@@ -50,14 +50,6 @@ static const struct cli_exit_row exits[] = {
 
 /* --- a lower factor --- */
 
-static bool lowers_factor(const struct decommission_plan *p)
-{
-        for (size_t i = 0; i < p->moves.n; i++)
-                if (p->moves.items[i].n_replicas < p->before.items[i].n_replicas)
-                        return true;
-        return false;
-}
-
 /* The built-in minimum follows the factor. One that was chosen would be broken, or would reject acks=all. */
 static int require_min_isr(struct cluster *c, const struct options *o)
 {
@@ -130,7 +122,8 @@ static void print_plan(const struct decommission *d, const struct options *o,
 
         if (!o->execute && o->where.json) {
                 json_out_print(
-                        move_show_plan_json(json_pack("{s:s, s:O}", "result", "planned", "brokers", rows),
+                        move_show_plan_json(json_pack("{s:s, s:O, s:I}", "result", "planned", "brokers", rows,
+                                                      "deferred", (json_int_t)d->plan.deferred),
                                             &d->plan, size, d->rate));
                 return;
         }
@@ -139,6 +132,10 @@ static void print_plan(const struct decommission *d, const struct options *o,
         TABLE_PRINT(rows, "broker", "rack", "replicas", "planned_replicas", "leaders", "planned_leaders");
         if (d->plan.moves.n > 0)
                 reassign_size_print(size, d->rate, stdout);
+        if (d->plan.deferred > 0)
+                printf("%zu partition(s) are moving to another number of replicas. They will be reassigned "
+                       "to %d when those moves are complete.\n",
+                       d->plan.deferred, o->factor);
         if (o->execute)
                 return;
         if (d->plan.remaining == 0 && d->plan.misled == 0)
@@ -154,15 +151,16 @@ static int show_plan(struct decommission *d, const struct options *o)
         struct reassign_size size;
         int status = decommission_prepare(d, &size);
 
-        if (status == CLI_OK && lowers_factor(&d->plan))
+        if (status == CLI_OK && d->plan.lowers_factor)
                 status = require_min_isr(d->c, o) ?: require_coordinator_factor(d, o);
         if (status != CLI_OK)
                 return status;
         /* A resume must still wait for its moves, and remove their throttle. */
-        if (d->plan.blocked > 0 && (!o->execute || d->in.n_moving == d->plan.unrelated))
-                return cli_fail(CLI_INCOMPLETE, d->c->verb, "%s", d->plan.problem);
-        print_plan(d, o, &size);
-        return CLI_OK;
+        if (!o->execute || d->in.n_moving == d->plan.unrelated)
+                status = decommission_require_progress(d);
+        if (status == CLI_OK)
+                print_plan(d, o, &size);
+        return status;
 }
 
 static int execute(struct decommission *d, const struct options *o)

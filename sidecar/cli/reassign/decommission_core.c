@@ -161,7 +161,7 @@ static bool admit_to_decommission(struct planner *p, const struct znode_partitio
                 p->plan.blocked++;
         } else if (m) {
                 p->plan.unrelated += !any_leaving(p, m->removing, m->n_removing, false);
-                (void)can_complete(p, a, leader, a->n_replicas); /* explains a stall */
+                p->plan.stalled += !can_complete(p, a, leader, a->n_replicas);
         }
         return false;
 }
@@ -171,9 +171,11 @@ static bool admit_to_rebalance(struct planner *p, const struct znode_partition *
 {
         size_t factor = (size_t)p->in->factor ?: a->n_replicas;
 
+        p->plan.lowers_factor |= factor < a->n_replicas;
         if (m) { /* it may be this command's own, from before an interruption */
                 p->plan.remaining++;
-                (void)can_complete(p, a, leader, a->n_replicas); /* explains a stall */
+                p->plan.deferred += factor != a->n_replicas;
+                p->plan.stalled += !can_complete(p, a, leader, MAX(factor, a->n_replicas));
                 return false;
         }
         /* It already has the factor that was asked for, and an offline broker does not make that a failure.

@@ -126,6 +126,14 @@ int decommission_prepare(struct decommission *d, struct reassign_size *ret)
                                                              : CLI_OK;
 }
 
+int decommission_require_progress(const struct decommission *d)
+{
+        if (d->plan.blocked == 0 && d->plan.stalled == 0)
+                return CLI_OK;
+        return cli_fail(d->plan.too_few_brokers ? CLI_FAILED : CLI_INCOMPLETE, d->c->verb, "%s",
+                        d->plan.problem);
+}
+
 static void print_progress(struct run *run)
 {
         struct decommission *d = run->d;

@@ -19,6 +19,8 @@ struct decommission {
 /* Makes the first plan and measures it. Returns an exit status, which is not CLI_OK for a plan that lacks
  * brokers or disk space. *ret is valid until decommission_run(). */
 int decommission_prepare(struct decommission *d, struct reassign_size *ret) must_check;
+/* Returns an exit status, which is not CLI_OK if a partition of that plan cannot begin or end its move. */
+int decommission_require_progress(const struct decommission *d) must_check;
 /* Whether a leaving broker was registered at the last poll. */
 bool decommission_is_online(const struct decommission *d);
 /* Returns CLI_OK once nothing is left to move, the throttle is removed and, with @until_offline,

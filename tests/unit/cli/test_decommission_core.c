@@ -191,6 +191,33 @@ static void a_lower_factor_drops_the_offline_broker(void **state)
                 assert_false(ids_contain(f.plan.moves.items[i].replicas, 2, 2));
 }
 
+static void a_running_move_is_judged_by_its_target_and_the_new_factor(void **state)
+{
+        cleanup_with(fixture_done) struct fixture f = {0};
+        int32_t added[] = {1, 2};
+        const struct reassign_moving moving = {
+                .topic = "t", .replicas = f.replicas[0], .n_replicas = 3, .adding = added, .n_adding = 2};
+        struct decommission_input in = {
+                .topic = "t", .factor = 3, .metadata = &f.metadata, .moving = &moving, .n_moving = 1};
+
+        (void)state;
+        fill(&f, 3, 1, 3);
+        assert_int_equal(decommission_plan(&f.arena, &in, &f.plan), 0);
+        assert_true(f.plan.deferred == 0 && f.plan.stalled == 0 && !f.plan.lowers_factor);
+        in.factor = 1;
+        assert_int_equal(decommission_plan(&f.arena, &in, &f.plan), 0);
+        assert_true(f.plan.deferred == 1 && f.plan.stalled == 0 && f.plan.lowers_factor);
+        in.factor = 4;
+        assert_int_equal(decommission_plan(&f.arena, &in, &f.plan), 0);
+        assert_true(f.plan.stalled == 1 && f.plan.too_few_brokers);
+        f.metadata.brokers.n = 2;
+        for (in.factor = 0; in.factor <= 3; in.factor++) {
+                assert_int_equal(decommission_plan(&f.arena, &in, &f.plan), 0);
+                assert_int_equal(f.plan.stalled, 1);
+                assert_non_null(strstr(f.plan.problem, "needs broker 2, which is offline"));
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -201,6 +228,7 @@ int main(void)
                 cmocka_unit_test(a_topic_without_metadata_is_not_assumed_empty),
                 cmocka_unit_test(a_rebalance_moves_nothing_while_a_broker_with_replicas_is_offline),
                 cmocka_unit_test(a_lower_factor_drops_the_offline_broker),
+                cmocka_unit_test(a_running_move_is_judged_by_its_target_and_the_new_factor),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
