@@ -125,18 +125,43 @@ static void operation_done(struct health_reports *b, int r)
                 health_reports_read(b);
 }
 
-static int take_registration(struct health_reports *b, struct health_member *m, const struct zk_result *res)
+static int by_id(const void *a, const void *b)
+{
+        const struct health_member *x = a, *y = b;
+
+        return (x->id > y->id) - (x->id < y->id);
+}
+
+/* Each change of a report makes every broker read all registrations, which have rarely changed. */
+static int take_address(const struct health_reports *b, struct health_member *m, const struct zk_result *res)
 {
         cleanup_with(znode_broker_done) struct znode_broker info = {0};
+        const struct health_member *known =
+                b->last.n > 0 ? bsearch(m, b->last.members, b->last.n, sizeof(*m), by_id) : NULL;
         const struct znode_endpoint *e;
-        int r = znode_broker_decode(res->data ? res->data : "", res->data_len, &info);
+        int r;
+
+        if (known && known->epoch == res->stat.czxid && res->stat.version == 0) {
+                memcpy(m->host, known->host, sizeof(m->host));
+                m->port = known->port;
+                return 0;
+        }
+        r = znode_broker_decode(res->data ? res->data : "", res->data_len, &info);
+        if (r < 0)
+                return r;
+        e = znode_broker_endpoint(&info, b->listener);
+        (void)snprintf(m->host, sizeof(m->host), "%s", e->host);
+        m->port = e->port;
+        return 0;
+}
+
+static int take_registration(struct health_reports *b, struct health_member *m, const struct zk_result *res)
+{
+        int r = take_address(b, m, res);
 
         /* The controller ignores and reports the same registrations. */
         if (r < 0 || res->stat.ephemeral_owner == 0)
                 return r == -ENOMEM ? r : 0;
-        e = znode_broker_endpoint(&info, b->listener);
-        (void)snprintf(m->host, sizeof(m->host), "%s", e->host);
-        m->port = e->port;
         m->epoch = res->stat.czxid;
         b->next.registered |= m->id == b->self && res->stat.ephemeral_owner == zk_session_id(b->zk);
         return 0;
@@ -191,13 +216,6 @@ static int read_member(struct health_reports *b, struct health_member *m, const 
         else
                 b->pending++;
         return r;
-}
-
-static int by_id(const void *a, const void *b)
-{
-        const struct health_member *x = a, *y = b;
-
-        return (x->id > y->id) - (x->id < y->id);
 }
 
 static int read_members(struct health_reports *b, const struct zk_result *res)

@@ -579,7 +579,9 @@ void drain_history_forget(struct controller *c)
                 return;
         while (h->n > 0)
                 remove_at(h, h->n - 1);
-        *h = (struct drain_history){.version = NOT_READ};
+        h->version = NOT_READ;
+        h->active = h->reading = h->making = h->writing = h->dirty = h->parent = false;
+        h->active_since_ms = h->swept_ms = 0;
 }
 
 void drain_history_done(struct controller *c)

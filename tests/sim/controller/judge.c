@@ -371,6 +371,9 @@ void judge_on_placement(int32_t partition, const struct placement *to)
                            "partition %d has moved from broker %d, which served it, to broker %d, which does "
                            "not run",
                            (int)partition, (int)from, (int)to->leader);
+        /* Followers cannot join an ISR while there is no leader. Other rules judge that time. */
+        if (from <= 0)
+                rejected_since_ms[partition] = 0;
         failover_on_placement(partition, to);
         placements[partition] = *to;
         if (to->leader > 0)

@@ -159,19 +159,23 @@ static void acknowledge(struct broker *b, struct replica *r)
         const int32_t min_isr = leader_effective_min_isr(l),
                       lone_leader = leader_isr_size(l) < min_isr ? b->id : 0;
         const int32_t end = r->m.unanswered < r->end && serves(b, r) ? r->end : 0;
+        const bool has_minimum = leader_maximal_isr_size(l) >= min_isr, is_owing = leader_owes_uncopied(l);
 
         for (int32_t offset = r->m.unanswered; offset < end; offset++) {
                 bool is_due;
 
                 if (r->log[offset].is_acks_all)
-                        is_due = offset < r->hw && leader_maximal_isr_size(l) >= min_isr;
+                        is_due = offset < r->hw && has_minimum;
                 else if (b->cluster_stops)
                         is_due = offset < r->hw;
                 else
-                        is_due = transfer_may_ack(&r->m.transfer, l, offset + 1) && !leader_owes_uncopied(l);
+                        is_due = r->log[offset].is_answered ||
+                                 (!is_owing && transfer_may_ack(&r->m.transfer, l, offset + 1));
                 if (!is_due)
                         continue;
-                judge_on_ack(r->log[offset].number, lone_leader);
+                if (!r->log[offset].is_answered)
+                        judge_on_ack(r->log[offset].number, lone_leader);
+                r->log[offset].is_answered = true;
                 r->m.unanswered += offset == r->m.unanswered;
         }
         r->m.unanswered = MAX(r->m.unanswered, (int32_t)r->hw);

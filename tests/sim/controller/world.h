@@ -36,7 +36,8 @@ struct record {
         int32_t number, epoch;
         int64_t stored_ms; /* by this replica */
         bool is_acks_all;
-        bool is_large; /* it takes time on a slow link */
+        bool is_answered; /* only the leader that has appended it looks at this */
+        bool is_large;    /* it takes time on a slow link */
 };
 
 enum role { ROLE_NONE, ROLE_LEADER, ROLE_FOLLOWER };
