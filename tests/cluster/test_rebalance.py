@@ -85,6 +85,26 @@ class Interrupted(RebalanceCase):
         self.assertIn("broker 4, which is offline", self.rebalance("--execute", status=INCOMPLETE)["message"])
 
 
+class LostDestination(RebalanceCase):
+    def test_the_advice_leads_out(self):
+        self.place("bulk", [[1]], 1)
+        self.fill("bulk", 0)
+        self.run_json("reassign", "--execute", "--throttle", 1000, "--reassignment-json-file",
+                      self.plan_file("bulk", [1, 2, 3, 4]))
+        self.kill(4)
+        self.assertIn("needs broker 4, which is offline", self.rebalance(status=INCOMPLETE)["message"])
+        self.assertIn("--replication-factor 3", self.run_json("decommission", 4, "--dry-run", status=FAILED)["message"])
+        self.rebalance("bulk", "--replication-factor", 3, "--execute", "--throttle", FAST)
+        self.assertEqual([sorted(p["isr"]) for p in self.partitions("bulk")], [[1, 2, 3]])
+        self.assertEqual(self.replicas()[4], 0)
+        c.wait_for("the offline broker's throttle has ended too", lambda: not self.throttled())
+
+    def plan_file(self, topic, replicas):
+        path = self.dir / "plan.json"
+        path.write_text(json.dumps({"partitions": [{"topic": topic, "partition": 0, "replicas": replicas}]}))
+        return path
+
+
 @tier("release")
 class Racks(RebalanceCase):
     config = staticmethod(lambda b: RebalanceCase.config | {"broker.rack": "ab"[b.id // 3]})

@@ -1,6 +1,7 @@
 """`stepdown rebalance` takes Apache Kafka 4.4 from three brokers to four, under steady load."""
 
 import json
+import subprocess
 import unittest
 from collections import Counter
 
@@ -66,6 +67,25 @@ class Rebalance(StockKafkaCase):
             load.wait_acked(1000)
             totals = load.finish()
         self.assertEqual((totals["lost"], totals["out_of_order"], totals["failed"]), (0, 0, 0), totals)
+
+
+class LostDestination(StockKafkaCase):
+    cluster_class = FourBrokers
+
+    def run_command(self, *args):
+        return self.cluster.client(*args, "--bootstrap", self.cluster.bootstrap, timeout=180)
+
+    def test_its_decommission_ends_the_move(self):
+        self.succeed(self.run_command("topics", "create", "bulk", "--replica-assignment-list", "1:2:3"))
+        subprocess.run(["kcat", "-b", self.cluster.bootstrap, "-Pt", "bulk"], input=(b"x" * 9999 + b"\n") * 800,
+                       check=True, timeout=120)
+        plan = self.cluster[4].dir / "plan.json"
+        plan.write_text(json.dumps({"partitions": [{"topic": "bulk", "partition": 0, "replicas": [1, 2, 4]}]}))
+        self.succeed(self.run_command("reassign", "--execute", "--throttle", 1000, "--reassignment-json-file", plan))
+        self.cluster[4].kill()
+        c.wait_for("the move is stalled", lambda: "4, which is offline" in self.run_command("rebalance").stderr, 120, 1)
+        self.succeed(self.run_command("decommission", 4))
+        self.assertCountEqual(metadata(self.cluster[1])["bulk", 0]["replicas"], [1, 2, 3])
 
 
 if __name__ == "__main__":

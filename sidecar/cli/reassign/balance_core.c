@@ -10,14 +10,20 @@
 
 enum unit { REPLICAS, LEADERS, N_UNITS };
 
+/* The partitions in `held` before these cannot shift to a broker: without a change of their leader, or at
+ * all. */
+struct cursor {
+        size_t follower, any;
+};
+
 struct node {
         const struct balance_broker *broker;
         size_t rack; /* the index of the first broker in it */
         int64_t count[N_UNITS], chosen_at;
         struct balance_partition **held; /* not fixed, as of the round's start */
         size_t n_held;
-        size_t *cursors; /* by destination: the partitions in `held` before it cannot shift there */
-        bool is_stuck;   /* for this round */
+        struct cursor *cursors; /* by destination */
+        bool is_stuck;          /* for this round */
         /* The search's path to it: `via` shifts from `parent` to this broker. */
         struct node *parent;
         struct balance_partition *via;
@@ -231,13 +237,20 @@ static void shift(struct balancer *b, struct balance_partition *p, const struct 
         count(b, p->replicas, p->n_replicas, 1);
 }
 
+/* A follower's replica first, because clients notice a change of leaders. */
 static struct balance_partition *find_shift(struct balancer *b, struct node *from, const struct node *to)
 {
-        size_t *at = &from->cursors[to - b->nodes];
+        struct cursor *at = &from->cursors[to - b->nodes];
 
-        while (*at < from->n_held && !can_shift(b, from->held[*at], from, to))
-                ++*at;
-        return *at < from->n_held ? from->held[*at] : NULL;
+        for (; b->unit == REPLICAS && at->follower < from->n_held; at->follower++) {
+                struct balance_partition *p = from->held[at->follower];
+
+                if (p->replicas[0] != from->broker->id && can_shift(b, p, from, to))
+                        return p;
+        }
+        while (at->any < from->n_held && !can_shift(b, from->held[at->any], from, to))
+                at->any++;
+        return at->any < from->n_held ? from->held[at->any] : NULL;
 }
 
 /* The emptiest broker that @from can shift to, and that has at least two fewer than @source. */
@@ -356,8 +369,8 @@ static int by_position(const void *a, const void *b)
 static int set_up(struct balancer *b, struct arena *arena)
 {
         const struct balance_input *in = b->in;
-        size_t replicas = 0,
-               *cursors = arena_alloc(arena, in->n_brokers * in->n_brokers + 1, sizeof(*cursors));
+        size_t replicas = 0;
+        struct cursor *cursors = arena_alloc(arena, in->n_brokers * in->n_brokers + 1, sizeof(*cursors));
 
         for (size_t i = 0; i < in->n_partitions; i++)
                 replicas += in->partitions[i].n_replicas;

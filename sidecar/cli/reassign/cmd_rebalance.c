@@ -122,8 +122,7 @@ static void print_plan(const struct decommission *d, const struct options *o,
 
         if (!o->execute && o->where.json) {
                 json_out_print(
-                        move_show_plan_json(json_pack("{s:s, s:O, s:I}", "result", "planned", "brokers", rows,
-                                                      "deferred", (json_int_t)d->plan.deferred),
+                        move_show_plan_json(json_pack("{s:s, s:O}", "result", "planned", "brokers", rows),
                                             &d->plan, size, d->rate));
                 return;
         }
@@ -132,10 +131,6 @@ static void print_plan(const struct decommission *d, const struct options *o,
         TABLE_PRINT(rows, "broker", "rack", "replicas", "planned_replicas", "leaders", "planned_leaders");
         if (d->plan.moves.n > 0)
                 reassign_size_print(size, d->rate, stdout);
-        if (d->plan.deferred > 0)
-                printf("%zu partition(s) are moving to another number of replicas. They will be reassigned "
-                       "to %d when those moves are complete.\n",
-                       d->plan.deferred, o->factor);
         if (o->execute)
                 return;
         if (d->plan.remaining == 0 && d->plan.misled == 0)

@@ -20,8 +20,9 @@ struct planner {
         struct balance_partition *partitions; /* those in scope */
         struct znode_partition *assigned;     /* the same, as they are now */
         size_t n_partitions;
-        size_t n_racks; /* of the candidates */
-        int32_t absent; /* an offline broker that has replicas and stays; -1: none */
+        size_t n_racks;  /* of the candidates */
+        bool is_resumed; /* a running move takes a replica off a leaving broker */
+        int32_t absent;  /* an offline broker that has replicas and stays; -1: none */
 };
 
 static bool is_leaving(const struct planner *p, int32_t id)
@@ -154,6 +155,10 @@ static bool admit_to_decommission(struct planner *p, const struct znode_partitio
 {
         p->plan.remaining += m ? any_leaving(p, m->replicas, m->n_replicas, false)
                                : any_leaving(p, a->replicas, a->n_replicas, false);
+        /* Metadata lists the old and the new replicas for a moment after a move, which is no lack of brokers.
+         */
+        if (!m && p->is_resumed && a->n_replicas > p->n_candidates)
+                return false;
         /* A running reassignment is redirected only if an offline leaving broker keeps it from completing. */
         if (any_leaving(p, a->replicas, a->n_replicas, m != NULL)) {
                 if (can_complete(p, a, leader, a->n_replicas) && !awaits_rack(p, a, a->n_replicas))
@@ -172,10 +177,11 @@ static bool admit_to_rebalance(struct planner *p, const struct znode_partition *
         size_t factor = (size_t)p->in->factor ?: a->n_replicas;
 
         p->plan.lowers_factor |= factor < a->n_replicas;
-        if (m) { /* it may be this command's own, from before an interruption */
+        /* It may be this command's own, from before an interruption. A move to another factor is redirected,
+         * which is also the way out if one of its brokers is gone for good. */
+        if (m && factor == a->n_replicas) {
                 p->plan.remaining++;
-                p->plan.deferred += factor != a->n_replicas;
-                p->plan.stalled += !can_complete(p, a, leader, MAX(factor, a->n_replicas));
+                p->plan.stalled += !can_complete(p, a, leader, factor);
                 return false;
         }
         /* It already has the factor that was asked for, and an offline broker does not make that a failure.
@@ -257,6 +263,21 @@ static void count_elsewhere(struct planner *p, const struct metadata_response_to
                 }
 }
 
+/* The plan's own moves wait for it, because throttle rates are per broker. */
+static void visit_unrelated(struct planner *p, const struct reassign_moving *m)
+{
+        p->plan.unrelated++;
+        for (size_t i = 0; p->plan.remaining > 0 && i < m->n_adding; i++)
+                if (!find_candidate(p, m->adding[i])) {
+                        p->plan.stalled++;
+                        explain(p,
+                                "the move of partition %s-%d comes first, and needs broker %d, which is "
+                                "offline: %s",
+                                m->topic, m->partition, m->adding[i], way_out(p));
+                        return;
+                }
+}
+
 /* --- where they go --- */
 
 static void count_share(struct planner *p, const struct znode_partition *a, bool is_after)
@@ -270,6 +291,20 @@ static void count_share(struct planner *p, const struct znode_partition *a, bool
                 (is_after ? &s->after : &s->before)->replicas++;
                 (is_after ? &s->after : &s->before)->leaders += i == 0;
         }
+}
+
+static bool shortens_running_move(const struct planner *p, const struct znode_partition *to)
+{
+        const struct reassign_moving *m =
+                reassign_moving_find(p->in->moving, p->in->n_moving, to->topic, to->partition);
+        bool drops_new = false;
+
+        for (size_t i = 0; m && i < to->n_replicas; i++)
+                if (!ids_contain(m->replicas, (int64_t)m->n_replicas, to->replicas[i]))
+                        return false;
+        for (size_t i = 0; m && i < m->n_adding; i++)
+                drops_new |= !ids_contain(to->replicas, (int64_t)to->n_replicas, m->adding[i]);
+        return drops_new;
 }
 
 static int place(struct planner *p)
@@ -295,6 +330,8 @@ static int place(struct planner *p)
                         continue;
                 p->plan.before.items[p->plan.before.n++] = before;
                 p->plan.moves.items[p->plan.moves.n++] = after;
+                if (shortens_running_move(p, &after))
+                        p->plan.shortened.items[p->plan.shortened.n++] = after;
                 p->plan.remaining += decommission_is_rebalance(p->in);
         }
         return r;
@@ -313,8 +350,10 @@ static int set_up(struct planner *p)
         p->assigned = arena_alloc(p->arena, partitions, sizeof(*p->assigned));
         p->plan.moves.items = arena_alloc(p->arena, partitions, sizeof(*p->plan.moves.items));
         p->plan.before.items = arena_alloc(p->arena, partitions, sizeof(*p->plan.before.items));
-        if (!p->candidates || !p->plan.shares || !p->partitions || !p->assigned || !p->plan.moves.items ||
-            !p->plan.before.items)
+        p->plan.shortened.items =
+                arena_alloc(p->arena, p->in->n_moving + 1, sizeof(*p->plan.shortened.items));
+        if (!p->candidates || !p->plan.shortened.items || !p->plan.shares || !p->partitions || !p->assigned ||
+            !p->plan.moves.items || !p->plan.before.items)
                 return -ENOMEM;
         for (int32_t i = 0; i < m->brokers.n; i++) {
                 const struct metadata_response_broker *b = &m->brokers.items[i];
@@ -326,6 +365,9 @@ static int set_up(struct planner *p)
         }
         for (const struct balance_broker *c = p->candidates; c < p->candidates + p->n_candidates; c++)
                 p->plan.shares[p->plan.n_shares++] = (struct broker_share){.id = c->id, .rack = c->rack};
+        for (size_t i = 0; i < p->in->n_moving; i++)
+                p->is_resumed |=
+                        any_leaving(p, p->in->moving[i].removing, p->in->moving[i].n_removing, false);
         p->n_racks = balance_count_racks(p->candidates, p->n_candidates);
         for (int32_t i = 0; p->absent < 0 && i < m->topics.n; i++)
                 p->absent = find_absent(p, &m->topics.items[i]);
@@ -345,10 +387,11 @@ int decommission_plan(struct arena *arena, const struct decommission_input *in, 
                         r = visit_topic(&p, &m->topics.items[i]);
                 else
                         count_elsewhere(&p, &m->topics.items[i]);
-        for (size_t i = 0; in->topic && i < in->n_moving; i++)
-                p.plan.unrelated += strcmp(in->moving[i].topic, in->topic) != 0;
         if (r == 0)
                 r = place(&p);
+        for (size_t i = 0; in->topic && i < in->n_moving; i++)
+                if (strcmp(in->moving[i].topic, in->topic) != 0)
+                        visit_unrelated(&p, &in->moving[i]);
         if (r == 0)
                 *ret = p.plan;
         return r;

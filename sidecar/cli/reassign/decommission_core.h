@@ -28,17 +28,18 @@ struct broker_share { /* of the partitions in the plan's scope; a running move c
 
 struct decommission_plan {
         struct znode_partition_list moves, before; /* reassignments to start; the same partitions, sorted */
-        size_t remaining;                          /* partitions that must, or may have to, finish a move */
-        size_t blocked;                            /* those that cannot start to move */
-        size_t stalled;                            /* reassignments in progress that cannot complete */
-        size_t deferred;                           /* those whose partition needs the new factor afterwards */
-        size_t unrelated;                          /* reassignments in progress that do not serve this plan */
-        size_t misled; /* partitions in its scope whose preferred replica is in sync, but does not lead */
+        /* Those of `moves` that redirect a running move, and only take a new replica out of it. */
+        struct znode_partition_list shortened;
+        size_t remaining; /* partitions that must, or may have to, finish a move */
+        size_t blocked;   /* those that cannot start to move */
+        size_t stalled;   /* reassignments in progress that cannot complete */
+        size_t unrelated; /* reassignments in progress that do not serve this plan */
+        size_t misled;    /* partitions in its scope whose preferred replica is in sync, but does not lead */
         struct broker_share *shares; /* the online brokers that stay, by ID */
         size_t n_shares;
         int32_t awaited; /* a broker that a running move needs in the ISR; -1: none */
         bool too_few_brokers;
-        bool lowers_factor; /* of a partition, now or after its running move */
+        bool lowers_factor; /* of a partition, or of its running move's target */
         char problem[900];  /* why a partition is blocked or stalled, and the fix; "": none is */
 };
 

@@ -10,6 +10,7 @@
 #include "cli/kafka/elect_leaders.h"
 #include "cli/kafka/hidden_topics.h"
 #include "cli/kafka/partition_choice.h"
+#include "cli/kafka/successors.h"
 #include "cli/reassign/move_show.h"
 #include "cli/reassign/reassign_throttle.h"
 #include "wire/error.h"
@@ -150,19 +151,23 @@ static void print_progress(struct run *run)
 
 static int start_moves(struct decommission *d)
 {
-        const struct znode_partition_list *moves = &d->plan.moves;
+        struct metadata_response *kafka = NULL;
+        int r = d->plan.shortened.n > 0 ? successors_metadata(d->c, &kafka) : 0;
+        /* Apache Kafka would go on waiting for the replica that the new target lacks, for good. So those
+         * moves are cancelled, and the next plan begins from the original replicas. */
+        const struct znode_partition_list *moves = kafka ? &d->plan.shortened : &d->plan.moves;
         struct reassign_result *results = arena_alloc(&d->c->arena, moves->n, sizeof(*results));
         size_t before = d->started;
-        int r = -ENOMEM;
 
-        if (results)
-                r = d->in.factor > 0 ? reassign_kafka_alter(d->c, moves, false, results)
-                                     : reassign_kafka_move(d->c, moves, results);
+        if (r < 0 || !results)
+                return r ?: -ENOMEM;
+        r = kafka || d->in.factor > 0 ? reassign_kafka_alter(d->c, moves, kafka != NULL, results)
+                                      : reassign_kafka_move(d->c, moves, results);
         if (r < 0)
                 return r;
         for (size_t i = 0; i < moves->n; i++)
                 d->started += results[i].error == KAFKA_NONE;
-        if (d->started > before || d->in.n_moving > 0)
+        if (d->started > before || (d->in.n_moving > 0 && !kafka))
                 return 0; /* the next plan includes the rejected ones */
         (void)snprintf(d->c->error, sizeof(d->c->error), "cannot reassign partition %.249s-%d: %.200s",
                        moves->items[0].topic, moves->items[0].partition,
@@ -192,7 +197,7 @@ static int advance(struct run *run)
         if (d->plan.unrelated > 0) /* throttle rates are per broker, so that reassignment owns them */
                 return 0;
         /* A partition that has just completed may still count twice, and would be evened out for nothing. */
-        if (decommission_is_rebalance(&d->in) && d->in.n_moving > 0)
+        if (decommission_is_rebalance(&d->in) && d->in.factor == 0 && d->in.n_moving > 0)
                 d->plan.moves.n = d->plan.before.n = 0;
         if (d->plan.moves.n > 0)
                 r = measure(d, &size) ?: reassign_size_require_space(d->c, &size, false);
@@ -254,10 +259,11 @@ static int act(struct run *run)
         bool throttled = false;
         int r;
 
-        if (d->plan.moves.n > 0 || d->in.n_moving > 0)
+        /* A topic that has needed no move has no throttle to remove, and need not wait for other topics. */
+        if (d->plan.moves.n > 0 || (d->in.n_moving > 0 && (!d->in.topic || run->saw_replicas)))
                 return advance(run);
         move_progress_close(&run->progress);
-        r = clear_throttle(run, &throttled);
+        r = d->in.n_moving > 0 ? 0 : clear_throttle(run, &throttled);
         if (r < 0)
                 return r;
         run->saw_replicas |= throttled;
@@ -328,9 +334,12 @@ int decommission_run(struct decommission *d, bool until_offline)
                 int r = decommission_poll(d);
 
                 if (r == 0) {
+                        const bool settled = is_settled(&run);
+
                         run.saw_replicas |= d->plan.remaining > 0;
-                        print_progress(&run);
-                        if (!is_settled(&run))
+                        if (settled || !d->plan.too_few_brokers)
+                                print_progress(&run);
+                        if (!settled)
                                 continue;
                         r = act(&run);
                 }

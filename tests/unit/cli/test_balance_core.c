@@ -240,6 +240,20 @@ static void a_large_cluster_is_planned(void **state)
         assert_true(difference(&w, t.after, 0, 1) <= 1 && difference(&w, t.leaders, 0, 1) <= 1);
 }
 
+static void a_new_broker_takes_only_its_share_of_the_leaders(void **)
+{
+        cleanup_with(world_done) struct world w = {0};
+        int changed = 0;
+
+        fill(&w, 4, 3, 0, 120, 3);
+        for (int i = 0; i < 120 * 3; i++)
+                w.lists[i / 3].before[i % 3] = (i / 3 + i % 3) % 3;
+        assert_int_equal(balance_plan(&w.arena, &w.in), 0);
+        for (int i = 0; i < 120; i++)
+                changed += w.lists[i].after[0] != w.lists[i].before[0];
+        assert_int_equal(changed, 30);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -248,6 +262,7 @@ int main(void)
                 cmocka_unit_test(a_new_factor_copies_only_the_added_replicas),
                 cmocka_unit_test(a_lower_factor_keeps_the_replicas_that_are_in_sync),
                 cmocka_unit_test(a_fixed_partition_counts_but_stays),
+                cmocka_unit_test(a_new_broker_takes_only_its_share_of_the_leaders),
                 cmocka_unit_test(a_large_cluster_is_planned),
         };
 

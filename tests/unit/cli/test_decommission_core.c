@@ -203,19 +203,51 @@ static void a_running_move_is_judged_by_its_target_and_the_new_factor(void **sta
         (void)state;
         fill(&f, 3, 1, 3);
         assert_int_equal(decommission_plan(&f.arena, &in, &f.plan), 0);
-        assert_true(f.plan.deferred == 0 && f.plan.stalled == 0 && !f.plan.lowers_factor);
+        assert_true(f.plan.moves.n == 0 && f.plan.stalled == 0 && !f.plan.lowers_factor);
         in.factor = 1;
         assert_int_equal(decommission_plan(&f.arena, &in, &f.plan), 0);
-        assert_true(f.plan.deferred == 1 && f.plan.stalled == 0 && f.plan.lowers_factor);
+        assert_true(f.plan.moves.n == 1 && f.plan.stalled == 0 && f.plan.lowers_factor);
         in.factor = 4;
         assert_int_equal(decommission_plan(&f.arena, &in, &f.plan), 0);
-        assert_true(f.plan.stalled == 1 && f.plan.too_few_brokers);
+        assert_true(f.plan.blocked == 1 && f.plan.too_few_brokers);
         f.metadata.brokers.n = 2;
-        for (in.factor = 0; in.factor <= 3; in.factor++) {
+        in.factor = 2;
+        assert_int_equal(decommission_plan(&f.arena, &in, &f.plan), 0);
+        assert_true(f.plan.shortened.n == 1 && !ids_contain(f.plan.moves.items[0].replicas, 2, 2));
+        for (in.factor = 0; in.factor <= 3; in.factor += 3) {
                 assert_int_equal(decommission_plan(&f.arena, &in, &f.plan), 0);
                 assert_int_equal(f.plan.stalled, 1);
                 assert_non_null(strstr(f.plan.problem, "needs broker 2, which is offline"));
         }
+}
+
+static void a_move_that_has_just_completed_is_no_lack_of_brokers(void **)
+{
+        cleanup_with(fixture_done) struct fixture f = {0};
+        int32_t leaving = 0, both[] = {0, 1, 2}, added = 2;
+        const struct reassign_moving moving = {"t", 0, both, &added, &leaving, 3, 1, 1};
+
+        fill(&f, 3, 2, 3);
+        plan(&f, leaving, &moving);
+        assert_true(f.plan.remaining == 2 && f.plan.blocked == 0 && !f.plan.problem[0]);
+        plan(&f, leaving, NULL);
+        assert_true(f.plan.too_few_brokers);
+}
+
+static void a_stalled_move_of_another_topic_is_named_if_it_delays_the_plan(void **)
+{
+        cleanup_with(fixture_done) struct fixture f = {0};
+        int32_t both[] = {0, 7};
+        const struct reassign_moving moving = {"other", 0, both, both + 1, both, 2, 1, 1};
+        struct decommission_input in = {
+                .topic = "t", .metadata = &f.metadata, .moving = &moving, .n_moving = 1};
+
+        fill(&f, 3, 3, 1);
+        for (in.factor = 1; in.factor <= 2; in.factor++) {
+                assert_int_equal(decommission_plan(&f.arena, &in, &f.plan), 0);
+                assert_int_equal(f.plan.stalled, in.factor == 2);
+        }
+        assert_non_null(strstr(f.plan.problem, "other-0 comes first, and needs broker 7"));
 }
 
 int main(void)
@@ -228,6 +260,8 @@ int main(void)
                 cmocka_unit_test(a_topic_without_metadata_is_not_assumed_empty),
                 cmocka_unit_test(a_rebalance_moves_nothing_while_a_broker_with_replicas_is_offline),
                 cmocka_unit_test(a_lower_factor_drops_the_offline_broker),
+                cmocka_unit_test(a_move_that_has_just_completed_is_no_lack_of_brokers),
+                cmocka_unit_test(a_stalled_move_of_another_topic_is_named_if_it_delays_the_plan),
                 cmocka_unit_test(a_running_move_is_judged_by_its_target_and_the_new_factor),
         };
 
