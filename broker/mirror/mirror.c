@@ -8,25 +8,29 @@
 #include "base/clock.h"
 #include "mirror/mirror_internal.h"
 
-#define RETRY_MS        200
-#define POLL_MS         5000
-#define PURGE_MS        60000
-#define HOUR_MS         3600000
-#define CHILDREN_PER_MS 4
-#define REST_MAX_MS     INT64_C(2000)
+#define RETRY_MS    200
+#define POLL_MS     5000
+#define PURGE_MS    60000
+#define HOUR_MS     3600000
+#define REST_MAX_MS INT64_C(2000)
 
 static const struct {
         const char *path;
         unsigned scope; /* 0: a feed, whose notifications tell */
+        /* Setting a watch lists the whole folder, so it then rests for a millisecond per this many children.
+         * The first change after that is noticed immediately, and further ones when the rest ends. */
+        int children_per_ms;
 } watched[MIRROR_N_WATCHES] = {
-        {ZNODE_CONFIG_CHANGES, 0},
-        {ZNODE_ACL_CHANGES, 0},
-        {ZNODE_ACL_EXTENDED_CHANGES, 0},
-        {ZNODE_TOPICS, MIRROR_TOPICS},
-        {ZNODE_CONFIG_TOPICS, MIRROR_TOPICS},
-        {ZNODE_CONFIG_BROKERS, MIRROR_BROKERS},
-        {ZNODE_DELETE_TOPICS, MIRROR_MARKS},
-        {ZNODE_RECOVERY, MIRROR_MARKS},
+        {ZNODE_CONFIG_CHANGES, 0, 20},
+        {ZNODE_ACL_CHANGES, 0, 20},
+        {ZNODE_ACL_EXTENDED_CHANGES, 0, 20},
+        /* The controller announces topics, and notifications their settings, so only the backup of a change
+         * that bypasses both waits for these two. */
+        {ZNODE_TOPICS, MIRROR_TOPICS, 4},
+        {ZNODE_CONFIG_TOPICS, MIRROR_TOPICS, 4},
+        {ZNODE_CONFIG_BROKERS, MIRROR_BROKERS, 0},
+        {ZNODE_DELETE_TOPICS, MIRROR_MARKS, 0},
+        {ZNODE_RECOVERY, MIRROR_MARKS, 0},
 };
 
 /* --- listeners --- */
@@ -89,11 +93,20 @@ void mirror_unlock(struct mirror *m)
 
 /* --- watches --- */
 
+static void run_within(struct mirror *m, int64_t delay_ms)
+{
+        const int64_t at_ms = clock_mono_ms() + delay_ms;
+
+        if (loop_timer_armed(m->timer) && m->timer_ms <= at_ms)
+                return;
+        m->timer_ms = at_ms;
+        loop_timer_arm(m->timer, delay_ms, 0);
+}
+
 static void disarm(struct mirror_watch *w, int64_t retry_ms)
 {
-        w->is_armed = false;
-        if (retry_ms == 0 || !loop_timer_armed(w->mirror->timer))
-                loop_timer_arm(w->mirror->timer, retry_ms, 0);
+        w->is_armed = w->is_set = false;
+        run_within(w->mirror, retry_ms);
 }
 
 static void on_changed(const char *path, void *userdata)
@@ -110,6 +123,7 @@ static void on_exists(const struct zk_result *res, void *userdata)
 
 static void on_absent(const struct zk_result *res, void *userdata)
 {
+        ((struct mirror_watch *)userdata)->is_set = res->r == -ENOENT;
         if (res->r == 0) /* it has been created since, and this watch ignores its children */
                 disarm(userdata, 0);
         on_exists(res, userdata);
@@ -119,12 +133,12 @@ static void on_children(const struct zk_result *res, void *userdata)
 {
         struct mirror_watch *w = userdata;
         struct mirror *m = w->mirror;
+        const int children_per_ms = watched[w - m->watches].children_per_ms;
 
-        /* Each arming lists the whole folder. The controller announces topics, and notifications their
-         * settings, so only the backup of a change that bypasses both waits for this. */
-        if (res->r == 0 && watched[w - m->watches].scope == MIRROR_TOPICS)
+        w->is_set = res->r == 0;
+        if (w->is_set && children_per_ms > 0)
                 w->rest_until_ms =
-                        clock_mono_ms() + MIN((int64_t)res->n_children / CHILDREN_PER_MS, REST_MAX_MS);
+                        clock_mono_ms() + MIN((int64_t)res->n_children / children_per_ms, REST_MAX_MS);
         if (res->r == -ENOENT && !m->is_stopped &&
             zk_exists(m->zk, m->loop, watched[w - m->watches].path, on_changed, on_absent, w) < 0)
                 disarm(w, RETRY_MS);
@@ -140,6 +154,8 @@ static int arm_watches(struct mirror *m)
         for (size_t i = 0; r == 0 && i < MIRROR_N_WATCHES; i++) {
                 struct mirror_watch *w = &m->watches[i];
 
+                /* Only a watch that is in place shows that a feed has no new notification. */
+                m->must_follow |= watched[i].scope == 0 && !w->is_set;
                 if (w->is_armed)
                         continue;
                 if (now_ms < w->rest_until_ms) {
@@ -151,7 +167,6 @@ static int arm_watches(struct mirror *m)
                 else
                         r = zk_children(m->zk, m->loop, watched[i].path, on_changed, on_children, w);
                 w->is_armed = r == 0;
-                m->must_follow |= watched[i].scope == 0;
                 m->core.changed |= watched[i].scope;
         }
         return r;
@@ -167,7 +182,7 @@ static int catch_up(struct mirror *m)
                 r = reader_follow(m);
         r = r ?: reader_serve_fetches(m) ?: reader_read_settings(m);
         if (r < 0)
-                loop_timer_arm(m->timer, RETRY_MS, 0);
+                run_within(m, RETRY_MS);
         return r;
 }
 
@@ -264,17 +279,23 @@ struct sync_call {
         int r;
 };
 
+static void await_watches(void *userdata)
+{
+        struct sync_call *call = userdata;
+
+        call->r = zk_admin_sync(call->mirror->admin);
+}
+
 static void run_sync(void *userdata)
 {
         struct sync_call *call = userdata;
         struct mirror_sync *s = call->sync;
         struct mirror *m = call->mirror;
 
-        m->must_follow = true;
-        call->r = catch_up(m);
+        call->r = call->r ?: catch_up(m);
         if (s->forget)
                 s->forget(&m->core, s->userdata);
-        call->r = call->r ?: reader_sync(m, s->scopes);
+        call->r = call->r ?: reader_sync(m, s);
         if (call->r == 0 && s->marks_missing)
                 call->r = upkeep_mark_missing(m);
         end_work(m);
@@ -285,9 +306,12 @@ static void run_sync(void *userdata)
 int mirror_sync(struct mirror *m, struct mirror_sync *s)
 {
         struct sync_call call = {m, s, 0};
+        int r;
 
         assert(!m->is_stopped);
-        return loop_call(m->loop, run_sync, &call) ?: call.r;
+        /* Two calls, so that the loop runs the watches in between. */
+        r = s->is_reaction ? 0 : loop_call(m->loop, await_watches, &call);
+        return r ?: loop_call(m->loop, run_sync, &call) ?: call.r;
 }
 
 /* --- life --- */

@@ -39,12 +39,15 @@ struct mirror_sync {
          * tools that never saw it cannot take it for the defaults. Only if ZooKeeper is known to be current.
          */
         bool marks_missing;
+        /* Reads only what the mirror knows to be stale. For a caller that has seen mirror_version() rise. */
+        bool is_reaction;
 
         uint64_t version;             /* result: a higher mirror_version() means a later change */
         char why[ZK_ADMIN_TEXT_SIZE]; /* result of a failure */
 };
-/* Blocks until the scopes have every creation, deletion and notified change from before the call. The
- * errors are those of zk_admin.h, but a denied read is a value. */
+/* Blocks until the scopes have every creation, deletion and notified change from before the call. With no
+ * scope and no change, that takes one round trip to ZooKeeper. The errors are those of zk_admin.h, but a
+ * denied read is a value. */
 int mirror_sync(struct mirror *m, struct mirror_sync *s) must_check;
 
 /* The caller fills in the first four members, and keeps it until `done` runs. */

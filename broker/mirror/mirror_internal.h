@@ -14,11 +14,12 @@ struct mirror {
         struct zk_admin *admin;
         struct loop *loop;
         struct loop_timer *timer, *poll_timer, *hourly_timer;
+        int64_t timer_ms; /* when `timer` fires */
         struct loop_task wake_task;
         atomic_bool is_stopped, is_waking;
         struct mirror_watch {
                 struct mirror *mirror;
-                bool is_armed;
+                bool is_armed, is_set; /* it was requested; ZooKeeper has confirmed that */
                 int64_t rest_until_ms; /* it is not set again before this */
         } watches[MIRROR_N_WATCHES];
         struct mirror_feed {
@@ -50,7 +51,7 @@ struct mirror {
 int reader_follow(struct mirror *m) must_check;
 int reader_serve_fetches(struct mirror *m) must_check;
 int reader_read_settings(struct mirror *m) must_check; /* the stale ones */
-int reader_sync(struct mirror *m, unsigned scopes) must_check;
+int reader_sync(struct mirror *m, const struct mirror_sync *s) must_check;
 
 int upkeep_mark_missing(struct mirror *m) must_check;
 /* Deletes some expired notifications. Returns whether more may remain. */

@@ -191,8 +191,9 @@ static int list_folder(struct mirror *m, struct mirror_node *folder)
         return r;
 }
 
-static int sync_level(struct mirror *m, struct list *siblings, unsigned scopes)
+static int sync_level(struct mirror *m, struct list *siblings, const struct mirror_sync *s)
 {
+        const unsigned scopes = s->scopes;
         int r;
 
         mirror_for_each (n, siblings) {
@@ -201,7 +202,8 @@ static int sync_level(struct mirror *m, struct list *siblings, unsigned scopes)
                 /* A repaired ACL comes with no notification. */
                 bool was_denied = n->value.r == -EPERM;
 
-                n->is_stale |= is_shared_folder || was_denied || n->needs_listing;
+                n->is_stale |= (n->scope & scopes) &&
+                               ((is_shared_folder && !s->is_reaction) || was_denied || n->needs_listing);
         }
         r = read_stale(m, siblings, scopes, false);
         mirror_for_each (n, siblings) {
@@ -209,19 +211,19 @@ static int sync_level(struct mirror *m, struct list *siblings, unsigned scopes)
                         continue;
                 if (n->needs_listing && n->value.r != -EPERM)
                         r = list_folder(m, n);
-                r = r ?: sync_level(m, &n->children, scopes);
+                r = r ?: sync_level(m, &n->children, s);
         }
         return r;
 }
 
-int reader_sync(struct mirror *m, unsigned scopes)
+int reader_sync(struct mirror *m, const struct mirror_sync *s)
 {
-        int r = sync_level(m, &m->core.roots, scopes);
+        int r = sync_level(m, &m->core.roots, s);
 
         if (r < 0)
                 return r;
         pthread_rwlock_wrlock(&m->core_lock);
-        mirror_core_sweep(&m->core, scopes);
+        mirror_core_sweep(&m->core, s->scopes);
         pthread_rwlock_unlock(&m->core_lock);
         return 0;
 }

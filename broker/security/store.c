@@ -206,14 +206,15 @@ static int load(struct security_store *s, enum mirror_scope scope, int (*reload)
                 uint64_t *loaded, bool syncs)
 {
         bool is_needed = scope == MIRROR_ACLS ? s->o.authorizes : s->o.needs_users;
-        struct mirror_sync sync = {.scopes = scope};
-        int sync_r, r;
+        struct mirror_sync sync = {0};
+        int sync_r = syncs ? mirror_sync(s->mirror, &sync) : 0, r;
 
-        if (!syncs && is_loaded(s, scope, *loaded))
-                return 0;
-        sync_r = mirror_sync(s->mirror, &sync);
         if (sync_r == 0 && is_loaded(s, scope, *loaded))
                 return 0;
+        if (sync_r == 0) {
+                sync = (struct mirror_sync){.scopes = scope, .is_reaction = !(s->stale & scope)};
+                sync_r = mirror_sync(s->mirror, &sync);
+        }
         s->stale &= ~(unsigned)scope;
         *loaded = sync.version;
         if (sync_r < 0 && scope == MIRROR_CLIENTS) {
@@ -318,9 +319,11 @@ static void serve(void *userdata)
         bool changes_quotas = q->key == KEY_ALTER_CLIENT_QUOTAS;
         int r = s->running ? answer(s, q, &scratch) : -ECANCELED;
 
-        s->stale |= changes_acls ? MIRROR_ACLS : changes_users || changes_quotas ? MIRROR_CLIENTS : 0U;
-        if (changes_acls || changes_users || changes_quotas)
-                refresh(NULL, s); /* a change is in force here before it is acknowledged */
+        /* A change is in force here before it is acknowledged. A failure is retried by the timer. */
+        if (s->running && changes_acls)
+                (void)load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded, true);
+        if (s->running && (changes_users || changes_quotas))
+                (void)load(s, MIRROR_CLIENTS, reload_clients, &s->clients_loaded, true);
         q->done(r < 0 ? NULL : q->response, q->userdata); /* may free @q */
         if (r == 0 && changes_acls) {
                 mirror_purge(s->mirror, FEED_LITERAL);

@@ -111,6 +111,8 @@ int zk_exists(struct zk *z, struct loop *loop, const char *path, zk_watch_fn wat
         must_check;
 int zk_children(struct zk *z, struct loop *loop, const char *path, zk_watch_fn watch, zk_fn fn,
                 void *userdata) must_check;
+/* Reads nothing. When it has ended, the watches of all writes that a read would see have been posted. */
+int zk_sync(struct zk *z, struct loop *loop, zk_fn fn, void *userdata) must_check;
 int zk_create(struct zk *z, struct loop *loop, const char *path, const char *data, bool ephemeral,
               bool sequential, zk_fn fn, void *userdata) must_check;
 int zk_set(struct zk *z, struct loop *loop, const char *path, const char *data, int32_t version, zk_fn fn,

@@ -335,6 +335,14 @@ static void on_done(const struct zk_result *res, void *userdata)
         call_end_one(userdata, res->r);
 }
 
+int zk_admin_sync(struct zk_admin *z)
+{
+        struct call c = {.z = z, .open = 1};
+        int r = z->attached && !zk_is_connected(z->zk) ? -ENOTCONN : zk_sync(z->zk, z->loop, on_done, &c);
+
+        return explain(z, "read", "/", r ?: call_wait(&c));
+}
+
 static int create_absolute(struct zk_admin *z, const char *full, const char *data)
 {
         struct call c = {.z = z, .open = 1};

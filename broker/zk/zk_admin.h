@@ -42,6 +42,7 @@ int zk_admin_get_all(struct zk_admin *z, const char *const *paths, size_t n, str
 int zk_admin_get(struct zk_admin *z, const char *path, struct arena *a, struct zk_value *ret) must_check;
 int zk_admin_children(struct zk_admin *z, const char *path, struct arena *a, char ***ret, size_t *ret_n)
         must_check;
+int zk_admin_sync(struct zk_admin *z) must_check; /* as zk_sync() */
 /* Creates missing parents. -EEXIST without a sentence. */
 int zk_admin_create(struct zk_admin *z, const char *path, const char *data) must_check;
 int zk_admin_create_parents(struct zk_admin *z, const char *path) must_check;

@@ -103,6 +103,11 @@ static int read_op(struct zk *z, struct loop *loop, enum zk_req_kind kind, const
         return 0;
 }
 
+int zk_sync(struct zk *z, struct loop *loop, zk_fn fn, void *userdata)
+{
+        return read_op(z, loop, REQ_SYNC, "/", NULL, fn, userdata);
+}
+
 int zk_get(struct zk *z, struct loop *loop, const char *path, zk_watch_fn watch, zk_fn fn, void *userdata)
 {
         return read_op(z, loop, REQ_GET, path, watch, fn, userdata);

@@ -2,10 +2,12 @@
 
 import contextlib
 import itertools
+import os
 import resource
 import time
 from pathlib import Path
 from statistics import median
+from unittest.mock import patch
 
 import cluster as c
 from admin_requests import Connection, frame, new_topics
@@ -46,7 +48,8 @@ class Side:
             self.cluster.up()
             self.pids = [node.pid() for node in (*self.cluster.brokers, self.cluster.quorum)]
         else:
-            self.cluster.up(3, False, SETTINGS)
+            with patch.dict(os.environ, _JAVA_OPTIONS="-XX:TieredStopAtLevel=4"):  # ZooKeeper, like Kafka
+                self.cluster.up(3, False, SETTINGS)
             self.pids = [*(b.pid() for b in self.cluster.brokers), self.cluster.zookeeper_pid()]
         return self
 

@@ -145,6 +145,7 @@ __typeof__(zk_admin_get) __wrap_zk_admin_get;
 __typeof__(zk_admin_create_parents) __wrap_zk_admin_create_parents;
 __typeof__(zk_admin_children) __wrap_zk_admin_children;
 __typeof__(zk_admin_multi) __wrap_zk_admin_multi;
+__typeof__(zk_admin_sync) __wrap_zk_admin_sync;
 __typeof__(zk_children) __wrap_zk_children;
 __typeof__(loop_thread_start) __wrap_loop_thread_start;
 __typeof__(loop_call) __wrap_loop_call;
@@ -221,14 +222,20 @@ int __wrap_zk_admin_create_parents(struct zk_admin *z, const char *path)
         return 0;
 }
 
+int __wrap_zk_admin_sync(struct zk_admin *)
+{
+        return 0;
+}
+
 int __wrap_zk_children(struct zk *z, struct loop *l, const char *path, zk_watch_fn watch, zk_fn fn,
                        void *userdata)
 {
         (void)z;
         (void)l;
-        (void)fn;
         at(path)->watch = watch;
         at(path)->userdata = userdata;
+        fn(&(struct zk_result){.r = at(path)->value.r},
+           userdata); /* without children, so that no watch rests */
         return 0;
 }
 

@@ -22,7 +22,8 @@ endforeach
 
 link_args = []
 foreach function : ['loop_call', 'loop_thread_join', 'loop_thread_start', 'zk_admin_children', 'zk_admin_get',
-    'zk_admin_create_parents', 'zk_admin_get_all', 'zk_admin_multi', 'zk_children', 'zk_exists', 'zk_is_connected']
+    'zk_admin_create_parents', 'zk_admin_get_all', 'zk_admin_multi', 'zk_admin_sync', 'zk_children',
+    'zk_exists', 'zk_is_connected']
     link_args += '-Wl,--wrap=' + function
 endforeach
 exe = executable('test_broker_mirror', 'test_mirror.c', 'fake_zookeeper.c', dependencies: [broker_dep, cmocka_dep],
