@@ -4,16 +4,21 @@
 
 #include "controller/engine/controller_internal.h"
 
-/* Enough for ZooKeeper to sync the writes of several clients together. */
-#define ZOOKEEPER_QUEUE 16
-/* One request begins this often in any case, so that a stalled ZooKeeper blocks none that does not need it.
- */
+/* ZooKeeper operations, and partitions of which a broker has yet to hear. It is enough for ZooKeeper to sync
+ * the writes of several clients together. */
+#define BACKLOG 8
+/* One request begins this often in any case, so that a stalled ZooKeeper or broker blocks none for good. */
 #define PATIENCE_MS 50
 
 static bool has_room(struct controller *c)
 {
         /* Without the lease nothing is written, so every request ends quickly. */
-        return c->clients.in_zookeeper < ZOOKEEPER_QUEUE || !zk_lease_valid(c->zk);
+        if (!zk_lease_valid(c->zk))
+                return true;
+        /* A change of leaders takes several round trips, and each would wait behind the clients' work. */
+        if (c->writer.urgent.count > 0 || c->writer.waiting.count > 0)
+                return false;
+        return c->clients.in_zookeeper + c->writer.normal.count + writer_pace_ahead(c) < BACKLOG;
 }
 
 static void run_first(struct controller *c)
@@ -22,13 +27,16 @@ static void run_first(struct controller *c)
 
         assert(!list_empty(&c->clients.waiting));
         list_remove(&call->node);
+        c->clients.began_ms = loop_now_ms(c->loop);
         call->admitted(c, call, ctl_is_active(c));
 }
 
-static void schedule(struct controller *c)
+void client_calls_schedule(struct controller *c)
 {
+        const int64_t patience_ms = c->clients.began_ms + PATIENCE_MS - loop_now_ms(c->loop);
+
         if (!list_empty(&c->clients.waiting))
-                loop_timer_arm(c->clients.timer, has_room(c) ? 0 : PATIENCE_MS, 0);
+                loop_timer_arm(c->clients.timer, has_room(c) ? 0 : MAX(patience_ms, INT64_C(0)), 0);
 }
 
 static int on_turn(struct loop *, void *userdata)
@@ -37,7 +45,7 @@ static int on_turn(struct loop *, void *userdata)
 
         if (!list_empty(&c->clients.waiting))
                 run_first(c);
-        schedule(c);
+        client_calls_schedule(c);
         return 0;
 }
 
@@ -50,7 +58,7 @@ static void on_arrival(struct controller *c, struct ctl_call *call, bool active)
         }
         list_push_back(&c->clients.waiting, &call->node);
         if (!loop_timer_armed(c->clients.timer))
-                schedule(c);
+                client_calls_schedule(c);
 }
 
 int client_calls_init(struct controller *c)
@@ -63,12 +71,6 @@ void client_calls_post(struct controller *c, struct ctl_call *call,
 {
         call->admitted = run;
         ctl_post(c, call, on_arrival);
-}
-
-void client_calls_resume(struct controller *c)
-{
-        if (!list_empty(&c->clients.waiting) && has_room(c))
-                schedule(c);
 }
 
 void client_calls_reject(struct controller *c)

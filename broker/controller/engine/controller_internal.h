@@ -307,6 +307,7 @@ void writer_wake_when_due(struct controller *c, struct ctx_partition *p);
 /* --- writer_pace.c: how far writes may run ahead of what brokers have been told --- */
 int writer_pace_init(struct controller *c) must_check;
 bool writer_pace_open(struct controller *c); /* may another multi of WRITER_NORMAL go? Asks again by itself */
+size_t writer_pace_ahead(const struct controller *c); /* partitions being written, or unknown to a broker */
 void writer_pace_wrote(struct controller *c, size_t n);
 void writer_plan_drop(struct controller *c, struct writer_plan *pl);
 void writer_try_later(struct controller *c, struct ctx_partition *p);

@@ -103,6 +103,7 @@ static void on_progress(void *userdata)
         if (!ctl_is_active(c))
                 return;
         c->events->progress(c);
+        client_calls_schedule(c);
 }
 
 void ctl_progress(struct controller *c)

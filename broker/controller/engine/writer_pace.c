@@ -25,7 +25,7 @@ int writer_pace_init(struct controller *c)
         return loop_add_timer(c->loop, on_overdue, c, &c->writer.pace);
 }
 
-static size_t ahead(const struct controller *c)
+size_t writer_pace_ahead(const struct controller *c)
 {
         size_t cursor = 0, most = 0;
         void *v;
@@ -43,7 +43,7 @@ bool writer_pace_open(struct controller *c)
 {
         struct writer *w = &c->writer;
 
-        if (w->pace_overdue || ahead(c) < WINDOW)
+        if (w->pace_overdue || writer_pace_ahead(c) < WINDOW)
                 return true;
         if (!loop_timer_armed(w->pace))
                 loop_timer_arm(w->pace, STEP_MS, 0);

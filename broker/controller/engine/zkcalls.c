@@ -38,7 +38,7 @@ static void on_result(const struct zk_result *res, void *userdata)
 
         call->c->clients.in_zookeeper--;
         deliver(call, res);
-        client_calls_resume(call->c);
+        client_calls_schedule(call->c);
 }
 
 static void watched_free(struct watched *w)
