@@ -75,6 +75,10 @@ static int ask_both_listeners(const char *verb, struct asking *a, struct sidecar
 
         if (r < 0 || a->unknown_broker || (a->doc.json && !a->o->json))
                 return r;
+        /* The Kafka listeners show neither a drain nor the slot, so a verdict from them could be false. Here
+         * the admin API is within reach, and the message says which credentials it needs. */
+        if (a->status == CLI_FAILED)
+                return 0;
         /* The history is kept with the slot. */
         if (a->request.op == DRIVER_DRAINS) {
                 kafka_form_complete(a->doc.json, NULL);
