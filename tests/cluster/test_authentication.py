@@ -77,6 +77,16 @@ class Logins(ClusterCase):
             self.cluster.must("users", "delete", user)
             self.assertIn("wrong user name or password", self.attempt(self.cluster.login(user, "SCRAM-SHA-256")))
 
+    def test_a_user_deletes_all_its_own_credentials(self):
+        for mechanism in ("SCRAM-SHA-256", "SCRAM-SHA-512"):
+            self.cluster.set_user("retiring")
+            self.cluster.allow("retiring", "All", "--cluster")
+            own = self.cluster.properties(self.cluster.login("retiring", mechanism), "retiring")
+            c.wait_for("it may", lambda own=own: self.cluster.client(
+                "users", "list", "--command-config", own).returncode == 0)
+            self.cluster.must("users", "delete", "retiring", "--command-config", own)
+            self.assertNotIn("retiring", self.cluster.must("users", "list"))
+
     def test_deleting_a_user_ends_its_open_connection_and_no_other(self):
         def produce(text):
             subprocess.run([self.cluster.build / "sidecar/cli/stepdown", "produce", "salaries", "--bootstrap",
