@@ -3,14 +3,16 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/clock.h"
 #include "base/metrics.h"
 #include "group/offsets.h"
 #include "server/peers.h"
 #include "server/server_internal.h"
 #include "wire/list_offsets.h"
 
-#define SERIES_MAX 10000
-#define LATEST     (-1)
+#define SERIES_MAX   10000
+#define LATEST       (-1)
+#define ABANDONED_MS (6 * INT64_C(3600000)) /* without members, as in the alert StepdownGroupFallsBehind */
 
 struct topic_ends {
         struct wire_str name;
@@ -31,7 +33,7 @@ struct group_lag {
         int32_t n_waiting, n_series;
         bool with_members; /* which groups are being printed */
         struct buf lag_rows, member_rows;
-        int64_t largest_lag; /* of the groups with members; -1: none is known */
+        int64_t largest_lag; /* of the groups that are not abandoned; -1: none is known */
         size_t n_members;
 };
 
@@ -103,7 +105,7 @@ static void print_group(const struct group *g, void *userdata)
         for (int32_t i = 0; i < g->n_topics; i++) {
                 int64_t lag = lag_of(l, g, g->topics[i]);
 
-                if (l->with_members)
+                if (l->with_members || clock_real_ms() - g->changed_real_ms < ABANDONED_MS)
                         l->largest_lag = MAX(l->largest_lag, lag);
                 if (lag >= 0 && l->n_series++ < SERIES_MAX)
                         (void)!buf_printf(&l->lag_rows, "%s{group=\"%s\",topic=\"%s\"} %" PRId64 "\n",
