@@ -183,8 +183,8 @@ static const struct config_row rows[] = {
          100, DAY_MS, .help = "Time limit for a TLS handshake, and again for SASL authentication."},
         {"authorizer.class.name", CONFIG_STRING, AT(authorizer), "",
          .help = "AclAuthorizer or StandardAuthorizer, with or without Kafka's package name, enforces ACLs; "
-                 "empty: allow everything. A broker without the key does not start if the cluster has an "
-                 "authorizer."},
+                 "none: allow everything. So does an empty value, but a broker with that or without the key "
+                 "does not start if the cluster has an authorizer."},
         {"super.users", CONFIG_STRING, AT(super_users), "",
          .help = "Semicolon-separated principals that ACLs do not restrict. Include the brokers."},
         {"allow.everyone.if.no.acl.found", CONFIG_BOOL, AT(allow_if_no_acl), "false",
@@ -590,6 +590,15 @@ void broker_config_admin(const struct broker_config *c, struct listener *ret_lis
                 memcpy(ret_advertised->host, kafka.host, sizeof(kafka.host));
 }
 
+/* A template leaves the value empty if its variable is missing, so only a word is a decision to allow
+ * everything. */
+static void take_authorizer(struct broker_config *c)
+{
+        c->given[broker_config_row("authorizer.class.name") - rows] &= is_set(c->authorizer);
+        if (strcmp(c->authorizer, "none") == 0)
+                c->authorizer[0] = '\0';
+}
+
 int broker_config_load(const char *path, const char *const *overrides, struct broker_config *ret,
                        char **ret_error)
 {
@@ -603,6 +612,7 @@ int broker_config_load(const char *path, const char *const *overrides, struct br
                 if (broker_config_resolve(ret, outcome.properties) < 0)
                         return -ENOMEM;
                 take_id(ret, &error);
+                take_authorizer(ret);
                 check_listeners(ret, &error);
                 check_admin(ret, &error);
                 check_values(ret, &error);

@@ -145,6 +145,14 @@ bool remembered_lacks_authorizer(const struct broker_config *file, const struct 
         return znode_config_get(stored, AUTHORIZER) && !is_explicit(file, stored, AUTHORIZER);
 }
 
+bool remembered_joins_open_cluster(const struct broker_config *file, const struct znode_config *stored)
+{
+        char broker[TEXT_SIZE];
+
+        return file->authorizer[0] && stored->n > 0 && !znode_config_get(stored, AUTHORIZER) &&
+               !znode_config_get(stored, text_of(file, "broker.id", broker));
+}
+
 int64_t remembered_number(const struct broker_config *file, const struct znode_config *stored,
                           const char *key)
 {

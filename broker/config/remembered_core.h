@@ -26,6 +26,10 @@ int64_t remembered_number(const struct broker_config *file, const struct znode_c
                           const char *key);
 /* The authorizer is never applied in place of the file's, because it needs the file's super.users. */
 bool remembered_lacks_authorizer(const struct broker_config *file, const struct znode_config *stored);
+/* Whether this is a new broker with an authorizer, and the cluster's brokers have none. They would keep
+ * allowing everything, because they cannot tell its start from the first restart of a roll that turns ACLs
+ * on. */
+bool remembered_joins_open_cluster(const struct broker_config *file, const struct znode_config *stored);
 
 /* Between the peers and its own file: this broker may have run with the default of a key that it lacks, so
  * the others' shorter values must not replace that. -ENOMEM. */

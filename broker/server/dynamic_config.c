@@ -132,8 +132,15 @@ static bool on_defaults(const struct settings_view *v, void *userdata)
         if (!s->has_remembered && remembered_lacks_authorizer(s->config, &v->remembered.config)) {
                 server_fail(s,
                             "the cluster enforces ACLs, but this broker's file lacks authorizer.class.name: "
-                            "copy that "
-                            "key and super.users from another broker, or set it to \"\" to allow everything",
+                            "copy that key and super.users from another broker, or set it to none to allow "
+                            "everything",
+                            -EACCES);
+                return false;
+        }
+        if (!s->has_remembered && remembered_joins_open_cluster(s->config, &v->remembered.config)) {
+                server_fail(s,
+                            "this new broker's file has authorizer.class.name, but the cluster's brokers "
+                            "allow everything: add that key to their files, and restart them first",
                             -EACCES);
                 return false;
         }

@@ -186,9 +186,9 @@ class Acls(SecureCase):
             self.assertEqual(json.loads(zk.get("/kafka-acl/Group/stored")), {"version": 1, "acls": [
                 {"principal": "User:bob", "permissionType": "Allow", "operation": "Read", "host": "*"}]})
         broker = self.cluster[1]
-        for authorizer, expected in (("", "authorizer.class.name"), ("AclAuthorizer", "User:bob")):
+        for omitted, authorizer, expected in (("", "none", "authorizer.class.name"), (None, "AclAuthorizer", "User:bob")):
             broker.stop()
-            reconfigure(broker, {"authorizer.class.name": None})
+            reconfigure(broker, {"authorizer.class.name": omitted})
             broker.start(wait=False)
             self.assertNotEqual(broker.process.wait(60), 0)
             self.assertIn("the cluster enforces ACLs, but this broker's file lacks authorizer.class.name", broker.log)

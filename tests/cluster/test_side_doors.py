@@ -3,6 +3,7 @@
 import http.client
 import json
 import re
+import subprocess
 import unittest
 
 import cluster as c
@@ -12,6 +13,7 @@ from group_link import GroupLink, serving_coordinator
 from harness import PATIENT, ClusterCase
 from kafka_link import Link
 from secure_cluster import reconfigure
+from zk_client import ZooKeeperClient
 
 TOPIC, GROUP = "merger-talks", "legal-team"
 OPEN = {"/", "/status.css", "/status.js", "/livez", "/readyz", "/protection", "/metrics"}
@@ -68,6 +70,15 @@ class SideDoors(PageChecks, ClusterCase):
             self.assertEqual(anonymous(broker.admin_port, "GET", "/livez")[0], 200)
         self.assertRegex(anonymous(self.coordinator.admin_port, "GET", "/metrics")[1], r"\nstepdown_group_members 0\n")
 
+    def test_the_nameless_lag_counts_a_group_whose_consumer_has_stopped(self):
+        self.cluster.create_topic("abandoned", 1, 3)
+        kcat = ["kcat", "-b", self.cluster.bootstrap]
+        subprocess.run([*kcat, "-Pt", "abandoned"], input=b"x\n", check=True, timeout=60)
+        subprocess.run([*kcat, "-Xauto.offset.reset=earliest", "-eqG", "stopped", "abandoned"], check=True, timeout=120)
+        subprocess.run([*kcat, "-Pt", "abandoned"], input=b"x\n" * 50, check=True, timeout=60)
+        c.wait_for("the lag is exported", lambda: "\nstepdown_group_lag 50\n" in anonymous(
+            self.coordinator.admin_port, "GET", "/metrics")[1])
+
     def test_so_does_its_sidecar(self):
         broker, port = self.cluster[1], c.free_port()
         broker.configure_sidecar({"http.listener": f"127.0.0.1:{port}"})
@@ -86,6 +97,11 @@ class SideDoors(PageChecks, ClusterCase):
             r = self.cluster.client(*command.split(), env={"STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE": "",
                                                            "STEPDOWN_ENDPOINTS": self.cluster.endpoints()})
             self.assertIn("STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE", r.stderr, command)
+        for command in "cluster", "check 1", "broker 1":  # the Kafka listeners do not show a drain
+            r = self.cluster.client(*command.split(), "--bootstrap-server", self.cluster.bootstrap,
+                                    env={"STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE": ""})
+            self.assertEqual((r.returncode, r.stdout), (1, ""), command)
+            self.assertIn("STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE", r.stderr, command)
 
     def test_a_broker_does_not_start_with_an_open_admin_listener(self):
         broker = self.cluster.broker_class(self.cluster, 9)
@@ -103,6 +119,27 @@ class SideDoors(PageChecks, ClusterCase):
             self.browser.find_element("css selector", "#login input").send_keys(self.cluster.token_file().read_text())
             self.wait_text("#groups", f"{GROUP}\t{TOPIC}\t0\t7")
             self.assertFalse(self.browser.find_element("id", "login").is_displayed())
+
+
+class FirstBrokerIsOpen(ClusterCase):
+    brokers, sidecars, config = 1, False, PATIENT
+
+    def test_a_secured_broker_joins_only_once_that_is_mended(self):
+        first, second = self.cluster[1], c.Broker(self.cluster, 2)
+        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+            c.wait_for("the cluster has stored its settings", lambda: zk.get("/config/brokers/-1"))
+        self.cluster.brokers.append(second)
+        second.configure(SideDoors.config)
+        second.start(wait=False)
+        self.assertNotEqual(second.process.wait(60), 0)
+        self.assertIn("the cluster's brokers allow everything", second.log)
+        first.stop()
+        first.configure(SideDoors.config)
+        first.start()
+        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+            c.wait_for("the cluster remembers it", lambda: b"AclAuthorizer" in zk.get("/config/brokers/-1"))
+        second.start()
+        self.cluster.wait_brokers(2)
 
 
 if __name__ == "__main__":

@@ -54,7 +54,7 @@
 {{- end }}
 
 {{- $hasCredentials := or (.Values.admin).secretName (get .Values.config "admin.token.file") (get .Values.config "admin.tls.client.ca.file") }}
-{{- if and (get .Values.config "authorizer.class.name") (not $hasCredentials) }}
+{{- if and (ne (get .Values.config "authorizer.class.name" | default "none") "none") (not $hasCredentials) }}
 {{- fail "with an authorizer, the admin API needs a token: set admin.secretName to a Secret with the key token" }}
 {{- end }}
 
