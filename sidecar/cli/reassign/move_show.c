@@ -70,7 +70,8 @@ static void explain_stall(struct move_progress *s, const struct decommission_pla
                 (void)snprintf(
                         out, size,
                         "no progress on broker %d: if stepdown cluster shows it as drained or unhealthy, "
-                        "undo the drain or repair it; otherwise raise --throttle above the write rate",
+                        "undo the drain, or repair or decommission it; otherwise raise --throttle above the "
+                        "write rate",
                         p->awaited);
 }
 
@@ -78,7 +79,7 @@ void move_progress_show(struct move_progress *s, const struct decommission_plan 
 {
         char line[sizeof(s->line)], bar[BAR_CELLS + 1] = "", bytes[32], to_copy[48] = "", waiting[80] = "";
         double fraction = fraction_done(s, p->remaining);
-        char stall[200] = "";
+        char stall[256] = "";
         const char *problem = p->problem[0] ? p->problem : stall;
 
         explain_stall(s, p, fraction, stall, sizeof(stall));

@@ -122,7 +122,7 @@ static void a_move_waits_for_a_broker_that_may_be_in_the_missing_rack(void **sta
         assert_int_equal(f.plan.moves.n, 1);
 }
 
-static void a_reassignment_is_redirected_only_from_an_offline_broker(void **state)
+static void a_reassignment_is_redirected_from_a_leaving_broker(void **state)
 {
         cleanup_with(fixture_done) struct fixture f = {0};
         int32_t all[] = {0, 3, 1};
@@ -134,7 +134,9 @@ static void a_reassignment_is_redirected_only_from_an_offline_broker(void **stat
         plan(&f, 1, &m);
         assert_true(f.plan.remaining == 1 && f.plan.moves.n == 0 && f.plan.unrelated == 0);
         plan(&f, 3, &m);
-        assert_true(f.plan.remaining == 1 && f.plan.moves.n == 0 && f.plan.unrelated == 1);
+        assert_true(f.plan.remaining == 1 && f.plan.moves.n == 1 && f.plan.unrelated == 0);
+        plan(&f, 2, &m);
+        assert_true(f.plan.remaining == 0 && f.plan.moves.n == 0 && f.plan.unrelated == 1);
         f.metadata.brokers.n = 3;
         plan(&f, 1, &m);
         assert_non_null(strstr(f.plan.problem, "t-0 needs broker 3"));
@@ -256,7 +258,7 @@ int main(void)
                 cmocka_unit_test(replicas_and_preferred_leaders_stay_balanced),
                 cmocka_unit_test(a_new_replica_prefers_an_unused_rack),
                 cmocka_unit_test(a_move_waits_for_a_broker_that_may_be_in_the_missing_rack),
-                cmocka_unit_test(a_reassignment_is_redirected_only_from_an_offline_broker),
+                cmocka_unit_test(a_reassignment_is_redirected_from_a_leaving_broker),
                 cmocka_unit_test(a_topic_without_metadata_is_not_assumed_empty),
                 cmocka_unit_test(a_rebalance_moves_nothing_while_a_broker_with_replicas_is_offline),
                 cmocka_unit_test(a_lower_factor_drops_the_offline_broker),
