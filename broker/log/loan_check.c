@@ -74,9 +74,18 @@ static bool batches_are_intact(const uint8_t *data, size_t len, int64_t offset)
         return intact == len;
 }
 
+/* The checksum prefetches, and on some CPUs a prefetch from a page that is not mapped yet costs more than the
+ * checksum. MAP_POPULATE would count as a use of each page. */
+static void map_pages(const volatile uint8_t *start, size_t len, size_t page)
+{
+        for (size_t at = 0; at < len; at += page)
+                (void)start[at];
+}
+
 bool loan_is_intact(const struct segment_loan *loan)
 {
-        const size_t skipped = (size_t)(loan->position % sysconf(_SC_PAGESIZE)), len = skipped + loan->len;
+        const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+        const size_t skipped = (size_t)loan->position % page, len = skipped + loan->len;
         uint8_t *start = mmap(NULL, len, PROT_READ, MAP_SHARED, loan->fd, loan->position - (int64_t)skipped);
         bool intact;
 
@@ -88,6 +97,7 @@ bool loan_is_intact(const struct segment_loan *loan)
         mapping.has_failed = 0;
         mapping.len = len;
         mapping.start = start;
+        map_pages(start, len, page);
         intact = batches_are_intact(start + skipped, loan->len, loan->offset);
         mapping.start = NULL;
         (void)munmap(start, len);
