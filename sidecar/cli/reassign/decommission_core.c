@@ -30,10 +30,10 @@ static bool is_leaving(const struct planner *p, int32_t id)
         return ids_contain(p->in->leaving, p->in->n_leaving, id);
 }
 
-static bool any_leaving(const struct planner *p, const int32_t *ids, size_t n)
+static bool any_leaving(const struct planner *p, const int32_t *ids, size_t n, bool offline_only)
 {
         for (size_t i = 0; i < n; i++)
-                if (is_leaving(p, ids[i]))
+                if (is_leaving(p, ids[i]) && !(offline_only && cluster_is_live(p->in->metadata, ids[i])))
                         return true;
         return false;
 }
@@ -153,19 +153,20 @@ static bool can_complete(struct planner *p, const struct znode_partition *a, int
 static bool admit_to_decommission(struct planner *p, const struct znode_partition *a,
                                   const struct reassign_moving *m, int32_t leader)
 {
-        p->plan.remaining +=
-                m ? any_leaving(p, m->replicas, m->n_replicas) : any_leaving(p, a->replicas, a->n_replicas);
+        p->plan.remaining += m ? any_leaving(p, m->replicas, m->n_replicas, false)
+                               : any_leaving(p, a->replicas, a->n_replicas, false);
         /* Metadata lists the old and the new replicas for a moment after a move, which is no lack of brokers.
          */
         if (!m && p->is_resumed && a->n_replicas > p->n_candidates)
                 return false;
-        /* A running move to a leaving broker is redirected: that broker may be why it does not complete. */
-        if (any_leaving(p, a->replicas, a->n_replicas)) {
+        /* A running move to a leaving broker is redirected: that broker may be why it does not complete. If
+         * it is online, that happens only once, or two commands would undo each other's moves for ever. */
+        if (any_leaving(p, a->replicas, a->n_replicas, m && p->in->has_started)) {
                 if (can_complete(p, a, leader, a->n_replicas) && !awaits_rack(p, a, a->n_replicas))
                         return true;
                 p->plan.blocked++;
         } else if (m) {
-                p->plan.unrelated += !any_leaving(p, m->removing, m->n_removing);
+                p->plan.unrelated += !any_leaving(p, m->removing, m->n_removing, false);
                 p->plan.stalled += !can_complete(p, a, leader, a->n_replicas);
         }
         return false;
@@ -366,7 +367,8 @@ static int set_up(struct planner *p)
         for (const struct balance_broker *c = p->candidates; c < p->candidates + p->n_candidates; c++)
                 p->plan.shares[p->plan.n_shares++] = (struct broker_share){.id = c->id, .rack = c->rack};
         for (size_t i = 0; i < p->in->n_moving; i++)
-                p->is_resumed |= any_leaving(p, p->in->moving[i].removing, p->in->moving[i].n_removing);
+                p->is_resumed |=
+                        any_leaving(p, p->in->moving[i].removing, p->in->moving[i].n_removing, false);
         p->n_racks = balance_count_racks(p->candidates, p->n_candidates);
         for (int32_t i = 0; p->absent < 0 && i < m->topics.n; i++)
                 p->absent = find_absent(p, &m->topics.items[i]);

@@ -16,6 +16,7 @@ struct decommission_input {
         const struct metadata_response *metadata; /* sorted */
         const struct reassign_moving *moving;     /* sorted; fetched before the metadata */
         size_t n_moving;
+        bool has_started; /* this process has reassigned a partition */
 };
 
 struct broker_share { /* of the partitions in the plan's scope; a running move counts as complete */

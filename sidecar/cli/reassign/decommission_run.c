@@ -88,6 +88,7 @@ static int decommission_poll(struct decommission *d)
         learn_brokers(d, m);
         d->in.moving = moving;
         d->in.metadata = m;
+        d->in.has_started = d->started > 0;
         return decommission_plan(&c->arena, &d->in, &d->plan);
 }
 

@@ -19,6 +19,7 @@ struct fixture {
         struct metadata_response_topic topic;
         struct metadata_response metadata;
         struct decommission_plan plan;
+        bool has_started;
 };
 
 static void fixture_done(struct fixture *f)
@@ -50,7 +51,8 @@ static void plan(struct fixture *f, int32_t leaving, const struct reassign_movin
                                         .n_leaving = 1,
                                         .metadata = &f->metadata,
                                         .moving = moving,
-                                        .n_moving = moving != NULL};
+                                        .n_moving = moving != NULL,
+                                        .has_started = f->has_started};
 
         assert_int_equal(decommission_plan(&f->arena, &in, &f->plan), 0);
 }
@@ -135,8 +137,9 @@ static void a_reassignment_is_redirected_from_a_leaving_broker(void **state)
         assert_true(f.plan.remaining == 1 && f.plan.moves.n == 0 && f.plan.unrelated == 0);
         plan(&f, 3, &m);
         assert_true(f.plan.remaining == 1 && f.plan.moves.n == 1 && f.plan.unrelated == 0);
-        plan(&f, 2, &m);
-        assert_true(f.plan.remaining == 0 && f.plan.moves.n == 0 && f.plan.unrelated == 1);
+        f.has_started = true;
+        plan(&f, 3, &m);
+        assert_true(f.plan.remaining == 1 && f.plan.moves.n == 0 && f.plan.unrelated == 1);
         f.metadata.brokers.n = 3;
         plan(&f, 1, &m);
         assert_non_null(strstr(f.plan.problem, "t-0 needs broker 3"));
