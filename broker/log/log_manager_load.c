@@ -184,8 +184,10 @@ static int64_t credible_start(const struct managed_log *l, int64_t offset)
 
         if (offset <= l->log->stored_epochs_start)
                 return offset;
-        /* Up to release 0.8, a deletion that ended where an epoch begins left the earlier entries. */
-        if (epoch_cache_at(epochs, offset - 1) != epoch_cache_at(epochs, offset))
+        /* Up to release 0.8, a deletion that ended where an epoch begins left the earlier entries. An epoch
+         * that begins at the log's end is not in the cache. */
+        if (epoch_cache_at(epochs, offset - 1) != epoch_cache_at(epochs, offset) ||
+            offset == partition_log_end_offset(l->log))
                 return offset;
         slog_warning("log-start-ignored",
                      "log-start-offset-checkpoint contradicts the log; deleted records may reappear",

@@ -562,6 +562,14 @@ static void a_stored_start_counts_where_an_epoch_begins(void **state)
         assert_int_equal(load_with_start(state, true, "0\n1\nt 0 50\n"), 50);
 }
 
+static void a_stored_start_counts_at_the_end_of_the_log(void **state)
+{
+        char text[32];
+
+        (void)snprintf(text, sizeof(text), "0\n1\nt 0 %d\n", 2 * BATCHES);
+        assert_int_equal(load_with_start(state, true, text), 2 * BATCHES);
+}
+
 static void a_corrupt_log_start_checkpoint_deletes_nothing(void **state)
 {
         assert_in_range(load_with_start(state, true, "0\n1\nt 0 90\n"), 0, 10);
@@ -803,6 +811,7 @@ int main(void)
                 TEST(a_corrupt_log_start_checkpoint_deletes_nothing),
                 TEST(a_corrupt_log_start_checkpoint_deletes_nothing_after_a_crash),
                 TEST(a_stored_start_counts_where_an_epoch_begins),
+                TEST(a_stored_start_counts_at_the_end_of_the_log),
                 TEST(a_compacted_segment_that_is_lost_after_a_crash_is_restored),
                 TEST(gaps_are_normal_again_after_apache_kafka_has_run),
                 TEST(giving_up_loses_only_the_corrupt_batch),
