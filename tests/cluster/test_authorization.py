@@ -186,7 +186,8 @@ class Acls(SecureCase):
             self.assertEqual(json.loads(zk.get("/kafka-acl/Group/stored")), {"version": 1, "acls": [
                 {"principal": "User:bob", "permissionType": "Allow", "operation": "Read", "host": "*"}]})
         broker = self.cluster[1]
-        for omitted, authorizer, expected in (("", "none", "authorizer.class.name"), (None, "AclAuthorizer", "User:bob")):
+        for omitted, authorizer, expected in (("", "none", "authorizer.class.name"),
+                                              (None, "AclAuthorizer", "User:bob")):
             broker.stop()
             reconfigure(broker, {"authorizer.class.name": omitted})
             broker.start(wait=False)

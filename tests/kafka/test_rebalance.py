@@ -86,6 +86,9 @@ class LostDestination(StockKafkaCase):
         c.wait_for("the move is stalled", lambda: "4, which is offline" in self.run_command("rebalance").stderr, 120, 1)
         self.succeed(self.run_command("decommission", 4))
         self.assertCountEqual(metadata(self.cluster[1])["bulk", 0]["replicas"], [1, 2, 3])
+        for entity in (("--topic", "bulk"), ("--broker", 1)):
+            c.wait_for("no throttle remains", lambda e=entity: "throttled" not in self.succeed(
+                self.run_command("configs", "describe", *e)), 20, 0.5)
 
 
 if __name__ == "__main__":

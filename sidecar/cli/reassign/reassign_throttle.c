@@ -351,8 +351,8 @@ int reassign_throttle_clear(struct cluster *c, const struct znode_partition_list
         return clear(c, topics, n, m, false);
 }
 
-/* Whether a move away from @broker may have written @list. */
-static bool names_source(struct wire_str list, const struct metadata_response_topic *t, int32_t broker)
+/* Whether a move from or to @broker may have written @list. */
+static bool names_broker(struct wire_str list, const struct metadata_response_topic *t, int32_t broker)
 {
         char entry[32];
         int n;
@@ -389,10 +389,11 @@ int reassign_throttle_clear_from(struct cluster *c, const int32_t *sources, int3
 {
         size_t total = (size_t)MAX(m->topics.n, 0), n = 0;
         const char **topics = arena_alloc(&c->arena, total + 1, sizeof(*topics));
-        struct wire_str *lists = arena_alloc(&c->arena, total + 1, sizeof(*lists));
+        struct wire_str *leaders = arena_alloc(&c->arena, total + 1, sizeof(*leaders));
+        struct wire_str *followers = arena_alloc(&c->arena, total + 1, sizeof(*followers));
         int r;
 
-        if (!topics || !lists)
+        if (!topics || !leaders || !followers)
                 return -ENOMEM;
         for (size_t i = 0; i < total; i++) {
                 topics[i] = arena_strndup(&c->arena, m->topics.items[i].name.data,
@@ -400,13 +401,15 @@ int reassign_throttle_clear_from(struct cluster *c, const int32_t *sources, int3
                 if (!topics[i])
                         return -ENOMEM;
         }
-        r = config_topics_get(c, topics, total, THROTTLED_LEADERS_KEY, lists);
+        r = config_topics_get(c, topics, total, THROTTLED_LEADERS_KEY, leaders)
+                    ?: config_topics_get(c, topics, total, THROTTLED_FOLLOWERS_KEY, followers);
         if (r < 0)
                 return r;
         for (size_t i = 0; i < total; i++)
                 for (int32_t k = 0; k < n_sources; k++)
                         if ((!topic || strcmp(topic, topics[i]) == 0) &&
-                            names_source(lists[i], &m->topics.items[i], sources[k])) {
+                            (names_broker(leaders[i], &m->topics.items[i], sources[k]) ||
+                             names_broker(followers[i], &m->topics.items[i], sources[k]))) {
                                 topics[n++] = topics[i];
                                 break;
                         }

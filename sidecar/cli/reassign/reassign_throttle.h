@@ -20,7 +20,7 @@ int reassign_throttle_find(struct cluster *c, const struct znode_partition_list 
 int reassign_throttle_set_online(struct cluster *c, const struct znode_partition_list *wanted,
                                  const struct znode_partition_list *before, int64_t rate,
                                  const struct metadata_response *m) must_check;
-/* Removes the throttle of completed moves away from the brokers @sources, of @topic or (NULL) of all. The
+/* Removes the throttle of ended moves from or to the brokers @sources, of @topic or (NULL) of all. The
  * throttled replica lists identify the topics; other topics keep theirs. *ret_was: there was such a throttle.
  */
 int reassign_throttle_clear_from(struct cluster *c, const int32_t *sources, int32_t n_sources,
