@@ -191,6 +191,22 @@ void judge_on_ack(int32_t number, int32_t lone_leader)
         w->is_acknowledged = true;
 }
 
+/* Whether the flood @f outruns a broker that led @partition until a demotion, just before the verdict on @o.
+ * Where the links are saturated, it outruns every broker. */
+static bool outruns_demoted(const struct fault *f, const struct operation *o, int32_t partition)
+{
+        for_each_broker (b) {
+                bool is_demoted = b->id == world.demoted;
+
+                for_each_operation (other)
+                        is_demoted |= other->kind == OPERATION_DEMOTE && other->subject == b;
+                if (is_demoted && (b->id == f->broker || world.is_saturated) &&
+                    replaced_ms[partition][b->id] > o->verdict_ms - MOMENT_MS)
+                        return true;
+        }
+        return false;
+}
+
 /* Whether only what the verdict knew of can have harmed @partition while its broker is down. */
 static bool answers_for_outage(const struct operation *o, int32_t partition)
 {
@@ -213,8 +229,7 @@ static bool answers_for_outage(const struct operation *o, int32_t partition)
                     f->began_ms > o->verdict_ms - 5000)
                         return false;
                 /* Nor has one that a demotion has just replaced. It must catch up after the flood. */
-                if (overlaps(f, o->verdict_ms, time_ms) && f->is_flood && f->broker == world.demoted &&
-                    replaced_ms[partition][f->broker] > o->verdict_ms - MOMENT_MS)
+                if (overlaps(f, o->verdict_ms, time_ms) && f->is_flood && outruns_demoted(f, o, partition))
                         return false;
                 /* A leader fetches from nobody, so the roll call cannot notice that it could not. */
                 if (fault_is_active(f) && f->kind == FAULT_BLOCK_LINK &&
