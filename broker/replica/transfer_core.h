@@ -30,7 +30,7 @@ struct transfer {
         /* The offset behind the last unprotected record. A transfer can afford to wait for every inherited
          * record, so unlike struct leader it does not rely on what the previous leader has told. */
         int64_t unprotected_end;
-        int64_t mark;            /* what the successor must reach; at most unprotected_end */
+        int64_t mark; /* what the successor must reach; at most unprotected_end */
         int64_t marked_ms, sealed_until_ms;
 };
 

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/parse.h"
+#include "client/identity.h"
 #include "wire/api_versions.h"
 #include "wire/create_topics.h"
 #include "wire/delete_topics.h"
@@ -31,6 +32,13 @@ void kafka_admin_done(struct kafka_admin *k)
         k->pool = kpool_free(k->pool);
         k->loop = loop_free(k->loop);
         arena_done(&k->arena);
+}
+
+bool kafka_admin_logs_in_with(int mechanism)
+{
+        cleanup_with(identity_unrefp) struct identity *id = identity_get();
+
+        return id && id->sasl && find_name(sasl_mechanism_names, wire_str(id->sasl->mechanism)) == mechanism;
 }
 
 int kafka_admin_open_pool(struct kafka_admin *k)

@@ -33,6 +33,9 @@ static inline void kafka_admin_donep(struct kafka_admin *k)
         kafka_admin_done(k);
 }
 
+/* Whether this process's connections log in with that enum sasl_mechanism. */
+bool kafka_admin_logs_in_with(int mechanism);
+
 /* Creates `pool` unless it exists. */
 int kafka_admin_open_pool(struct kafka_admin *k) must_check;
 

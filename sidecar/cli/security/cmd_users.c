@@ -4,7 +4,6 @@
 #include "cli/common/verbs.h"
 #include "cli/security/password.h"
 #include "cli/security/security_ask.h"
-#include "client/identity.h"
 #include "security/users.h"
 #include "zk/zk_auth.h"
 #include "zk/zk_protect.h"
@@ -121,13 +120,6 @@ static int set_user(struct cluster *c, const char *user, int only, struct passwo
         return r;
 }
 
-static bool logs_in_with(int mechanism)
-{
-        cleanup_with(identity_unrefp) struct identity *id = identity_get();
-
-        return id && id->sasl && find_name(sasl_mechanism_names, wire_str(id->sasl->mechanism)) == mechanism;
-}
-
 static int delete_user(struct cluster *c, const char *user, int only)
 {
         struct alter_user_scram_credentials_request_deletion d = {wire_str(user), (int8_t)only};
@@ -144,7 +136,7 @@ static int delete_user(struct cluster *c, const char *user, int only)
                 for (int32_t i = 0; r == 0 && res.results.n > 0 && i < res.results.items->credential_infos.n;
                      i++) {
                         d.mechanism = res.results.items->credential_infos.items[i].mechanism;
-                        if (logs_in_with(d.mechanism) == is_last)
+                        if (kafka_admin_logs_in_with(d.mechanism) == is_last)
                                 r = alter(c, &req);
                 }
         return r;
