@@ -76,6 +76,8 @@ class Quotas(ClusterCase):
         self.cluster[1].stop()
         with ZooKeeperClient(self.cluster.zookeeper) as zk:
             zk.make("/config/users/<default>/clients/a%20b", json.dumps({"version": 1, "config": config}).encode())
+            zk.create("/config/changes/config_change_",
+                      b'{"version":2,"entity_path":"users/<default>/clients/a%20b"}', sequential=True)
         self.cluster[1].start()
         self.cluster.wait_in_sync()
         self.elect_preferred()
