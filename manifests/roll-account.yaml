@@ -11,11 +11,11 @@ metadata:
 rules:
   - apiGroups: [apps]
     resources: [statefulsets]
-    resourceNames: [stepdown]
+    resourceNames: [stepdown, stepdown-zookeeper]
     verbs: [get]
   - apiGroups: [""]
     resources: [pods]
-    verbs: [get, list, delete]  # delete only for broken pods, and for --delete
+    verbs: [get, list, delete]  # delete only for broken pods, for the chart's ZooKeeper, and for --delete
   - apiGroups: [""]
     resources: [pods/eviction]
     verbs: [create]

@@ -141,6 +141,8 @@ sidecar_lib = static_library('sidecar', files(
         'kube/taint_core.c',
         'kube/taint_watch.c',
         'kube/waits_core.c',
+        'kube/zookeeper_gate.c',
+        'kube/zookeeper_turn_core.c',
         'monitor/cluster_metrics.c',
         'monitor/monitor.c',
         'platform.c',

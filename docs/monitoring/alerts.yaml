@@ -337,6 +337,15 @@ groups:
           description: The broker leads nothing until it is registered again. Do not restart it.
           runbook: docs/operating/broker-runbooks.md#zookeeper-is-down
 
+      - alert: StepdownZooKeeperServerDown
+        expr: sum by (job) (stepdown_zookeeper_server_serving) < 3
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Only {{ $value }} ZooKeeper servers of {{ $labels.job }} are in the quorum"
+          description: No other server may stop. Find the pod that is not ready, and read its events.
+          runbook: docs/operating/broker-runbooks.md#zookeeper-is-down
+
       - alert: StepdownZooKeeperSessionsExpire
         expr: increase(stepdown_zk_sessions_expired_total[1h]) > 2
         labels: {severity: warning}

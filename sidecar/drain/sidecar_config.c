@@ -102,6 +102,9 @@ const struct config_row sidecar_config_rows[] = {
                  "broker is drained; :port: all addresses; empty: disabled."},
         {"gate.statefulset", CONFIG_STRING, AT(gate_statefulset), "", .reloadable = true,
          .help = "namespace/name of the brokers' StatefulSet; a pod's ordinal is its broker.id."},
+        {"gate.zookeeper", CONFIG_STRING, AT(gate_zookeeper), "",
+         .help = "The StatefulSet of the chart's three ZooKeeper servers, whose pods then take turns; empty: "
+                 "none."},
         {"gate.selector", CONFIG_STRING, AT(gate_selector), "", .reloadable = true,
          .help = "Kafka only: label selector of all broker and controller pods. It makes this process the "
                  "stand-alone gate, which has no broker of its own."},

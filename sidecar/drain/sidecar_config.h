@@ -43,7 +43,7 @@ struct sidecar_config {
         char *gate_listener, *gate_statefulset; /* gate_listener "": no eviction gate */
         char *gate_cert_file, *gate_key_file, *gate_client_ca_file;
         int64_t gate_lease_ms;
-        char *gate_leaving_taints;
+        char *gate_leaving_taints, *gate_zookeeper;
         char *gate_selector, *gate_namespace, *gate_id_label, *gate_id_names, *gate_token_file,
                 *gate_probe_pod, *gate_pod_pattern;
         bool gate_deletions;

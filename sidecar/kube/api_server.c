@@ -228,7 +228,9 @@ int api_server_new(struct loop *loop, const struct sidecar_config *config, struc
                 return config_problem(ret_error,
                                       "%s is set, but the sidecar is not running in a pod: "
                                       "$KUBERNETES_SERVICE_HOST is missing; set kubernetes.api",
-                                      config->kubernetes_pod[0] ? "kubernetes.pod" : "gate.selector");
+                                      config->kubernetes_pod[0] ? "kubernetes.pod"
+                                      : sidecar_is_gate(config) ? "gate.selector"
+                                                                : "gate.zookeeper");
         r = api_server_open(loop, &access, ret);
         if (r == 0)
                 (*ret)->config = config;

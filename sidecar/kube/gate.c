@@ -12,6 +12,7 @@
 #include "kube/renewal.h"
 #include "kube/scale_gate.h"
 #include "kube/taint_watch.h"
+#include "kube/zookeeper_gate.h"
 
 #define ADMISSIONS_PATH "/v1/admissions"
 #define EVICTIONS_PATH  "/v1/evictions"
@@ -25,7 +26,8 @@ struct gate {
         struct renewal renewal;
         struct taint_watch *taints;
         struct admissions *admissions;
-        struct scale_gate *scaling; /* NULL in the stand-alone gate */
+        struct scale_gate *scaling;       /* NULL in the stand-alone gate */
+        struct zookeeper_gate *zookeeper; /* NULL without gate.zookeeper */
 };
 
 static void post_review(struct http_request *r)
@@ -36,7 +38,8 @@ static void post_review(struct http_request *r)
 
         if (gate_review_parse(r->body.data, r->body.len, &review, error) < 0)
                 http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_review", error);
-        else if (!g->scaling || !scale_gate_serve(g->scaling, r, &review))
+        else if ((!g->scaling || !scale_gate_serve(g->scaling, r, &review)) &&
+                 (!g->zookeeper || !zookeeper_gate_serve(g->zookeeper, r, &review)))
                 admissions_serve(g->admissions, r, &review);
 }
 
@@ -101,6 +104,9 @@ int gate_check(const struct sidecar_config *config, char **ret_error)
                 r = http_files_check(&files, ret_error);
         if (sidecar_config_listener(config->gate_listener, host, &port) < 0)
                 r = config_problem(ret_error, "gate.listener is not of the form host:port");
+        if (config->gate_zookeeper[0] && (sidecar_is_gate(config) || !kube_is_name(config->gate_zookeeper)))
+                r = config_problem(ret_error, "gate.zookeeper must be the name of a StatefulSet in the "
+                                              "namespace of gate.statefulset");
         if (sidecar_is_gate(config))
                 return check_stand_alone(config, ret_error) ?: r;
         if (config->gate_mode != GATE_MODE_ENFORCE)
@@ -147,6 +153,8 @@ int gate_new(struct loop *loop, const struct sidecar_config *config, struct gate
         r = admissions_new(loop, config, &g->admissions, ret_error);
         if (r == 0 && !sidecar_is_gate(config))
                 r = scale_gate_new(loop, config, &g->scaling);
+        if (r == 0 && config->gate_zookeeper[0])
+                r = zookeeper_gate_new(loop, config, &g->zookeeper, ret_error);
         if (r == 0 && config->gate_leaving_taints[0])
                 r = taint_watch_new(loop, config, &g->taints, ret_error);
         renewal_begin(&g->renewal, &o.files);
@@ -165,6 +173,7 @@ struct gate *gate_free(struct gate *g)
         (void)taint_watch_free(g->taints);
         (void)admissions_free(g->admissions);
         (void)scale_gate_free(g->scaling);
+        (void)zookeeper_gate_free(g->zookeeper);
         (void)http_server_free(g->server);
         free(g);
         return NULL;

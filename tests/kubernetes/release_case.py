@@ -75,7 +75,9 @@ class ReleaseCase(HelmCase):
         (root / "usr/bin/java").write_text('#!/bin/sh\nexec /java/bin/java -XX:TieredStopAtLevel=1 "$@"\n')
         for program in ("usr/bin/java", "java/lib/server/libjvm.so", "java/lib/libzip.so"):
             (root / program).chmod(0o755)
-        cls.plane.import_image(OWN_ZOOKEEPER["zookeeper"]["image"], TOOLS, root=root)
+        for modules in Path("/usr/lib").glob("*/perl-base"):
+            shutil.copytree(modules, root / modules.relative_to("/"))
+        cls.plane.import_image(OWN_ZOOKEEPER["zookeeper"]["image"], [*TOOLS, "/usr/bin/perl"], root=root)
 
     @classmethod
     def write(cls, name, document):

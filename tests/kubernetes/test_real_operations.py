@@ -6,6 +6,7 @@ import unittest
 
 import cluster as c
 from control_plane import NODE_ADDRESS
+from existing_unit import commands
 from helm_case import host
 from host_cluster import run
 from release_case import OWN_ZOOKEEPER, ReleaseCase
@@ -119,11 +120,12 @@ class Platform(ReleaseCase):
         self.assertIn("would remove stepdown-2", fewer.stderr)
         self.assertIn("running brokers use PLAINTEXT", self.upgrade(check=False, tls={"secretName": "tls"}).stderr)
         self.upgrade()
-        manual = (c.ROOT / "docs/operating/kubernetes-upgrades.md").read_text(encoding="utf-8")
-        script = re.search(r"## Larger volumes.*?```sh\n(.*?)```", manual, re.S)[1]
-        self.plane.run("sh", "-ec", script.replace("streams", self.namespace).replace(
-            "manifests/helm/stepdown", str(self.chart)).replace(
-            "values.yaml", str(self.values_file(self.values | {"storage": {"size": "200Gi"}}))), env=self.env)
+        self.values_file(self.values | {"storage": {"size": "200Gi"}, "roll": {"deadlineSeconds": 999}})
+        for script in commands("Larger volumes"):  # the second one goes back to the first revision
+            self.plane.run("sh", "-ec", f"cd {self.client.dir}; revision=1\n" + script.replace(
+                "streams", self.namespace).replace("manifests/helm/stepdown", str(self.chart)).replace(
+                "values.yaml", "values.json"), env=self.env)
+        self.assertNotIn("999", self.run_helm("get", "values", "stepdown").stdout)
 
         claims = self.plane.get("pvc", "-n", self.namespace)["items"]
         claims += self.plane.get("statefulset", "stepdown", "-n", self.namespace)["spec"]["volumeClaimTemplates"]

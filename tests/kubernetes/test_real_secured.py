@@ -1,12 +1,11 @@
 """The secured release of docs/operating/kubernetes.md: its rendered manifests, its cold starts, and its upgrade."""
 
+import re
 import unittest
 
 import cluster as c
 import release
-from existing_unit import commands
 from helm_case import COMMON
-from release_case import is_ready
 from secured_case import WITH_HELM, WITH_RENDERED_MANIFESTS, SecuredCase
 
 TIER = "release"
@@ -53,53 +52,6 @@ class Rendered(SecuredCase):
         return int(self.zookeeper_state(0)["Zxid"], 16)
 
 
-class AbsentServer(SecuredCase):
-    def server(self, number):
-        return self.pods(self.namespace).get(f"stepdown-zookeeper-{number}", {"metadata": {"uid": None}, "status": {}})
-
-    def servers(self):
-        return self.kubectl("get", "pods", "-l", "app.kubernetes.io/name=stepdown-zookeeper",
-                            "-o", "jsonpath={.items[*].metadata.uid}").stdout.split()
-
-    def strategy(self):
-        return self.plane.get("statefulset", "stepdown-zookeeper", "-n", self.namespace)["spec"]["updateStrategy"]
-
-    def replace_a_hung_server(self):
-        pod = self.server(1)
-        task = pod["status"]["containerStatuses"][0]["containerID"].rpartition("/")[2]
-        self.plane.ctr("tasks", "kill", "--signal=SIGSTOP", task, node=pod["spec"]["nodeName"])
-        c.wait_for("it is not ready", lambda: not is_ready(self.server(1)), 120, 1)
-        self.kubectl("delete", "pod", "stepdown-zookeeper-1", "--timeout=3m")
-        self.wait_ready(self.namespace, 6)
-
-    def place_a_pending_server_by_the_manual(self):
-        node = self.server(0)["spec"]["nodeName"]
-        cure = self.values["zookeeper"] | {"tolerations": [{"key": "reserved", "operator": "Exists"}]}
-        self.kubectl("taint", "node", node, "reserved:NoSchedule")
-        self.addCleanup(self.plane.kubectl, "taint", "node", node, "reserved-")
-        self.kubectl("delete", "pod", "stepdown-zookeeper-0")
-        c.wait_for("it has no node", lambda: "Unschedulable" in str(self.server(0)["status"]), 120, 1)
-        before, strategy = self.servers(), self.strategy()
-        self.upgrade("--no-hooks")  # it changes no server, so it is accepted
-        self.assertIn("stepdown-zookeeper-0 is not ready", self.upgrade(check=False, zookeeper=cure).stderr)
-        pause, replace = commands("Change ZooKeeper while a server is down")
-        self.shell(pause)
-        self.upgrade("--no-hooks", zookeeper=cure)
-        self.assertEqual(self.servers(), before)
-        self.shell(f"pod=stepdown-zookeeper-0\n{replace}")
-        self.kubectl("rollout", "status", "statefulset/stepdown-zookeeper", "--timeout=10m")
-        self.assertFalse(set(before) & set(self.servers()))
-        self.assertEqual(self.strategy(), strategy)
-
-    def test_no_other_server_stops_until_it_is_back(self):
-        self.shell(WITH_HELM)
-        self.wait_ready(self.namespace, 6)
-        self.add_application()
-        with self.writing():
-            self.replace_a_hung_server()
-            self.place_a_pending_server_by_the_manual()
-
-
 class FromLastRelease(SecuredCase):
     @classmethod
     def import_images(cls):
@@ -123,7 +75,9 @@ class FromLastRelease(SecuredCase):
         self.add_application()
         with self.writing():
             self.save_values(image=COMMON["image"])
-            self.roll_to(COMMON["image"], WITH_HELM)
+            step = re.search(r"kubectl .* patch .*null}}}'", (c.ROOT / "CHANGELOG.md").read_text())[0]
+            self.assertIn(step.replace("streams", self.namespace), self.shell(WITH_HELM, check=False).stderr)
+            self.roll_to(COMMON["image"], f"{step}\n{WITH_HELM}")
             self.assert_same_as_template()
             self.roll_to("localhost/stepdown:last", "helm -n streams rollback stepdown --timeout=15m")
 

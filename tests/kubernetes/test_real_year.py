@@ -58,7 +58,7 @@ class Year(SecuredCase):
 
     def change_zookeeper_without_its_first_server(self):
         self.save_values(zookeeper=self.values["zookeeper"] | {"podLabels": {"team": "streams"}})
-        self.assertIn("would lose its quorum", self.upgrade(check=False).stderr)
+        self.upgrade("--timeout=60s", check=False)  # its Job continues when the node is back
         self.shell("stepdown acls add --principal User:audit --operation Read --topic orders "
                    f"--bootstrap {self.client.bootstrap} --command-config credentials/client.properties")
         self.assertCountEqual([self.zookeeper_state(i)["Mode"] for i in (1, 2)], ["leader", "follower"])

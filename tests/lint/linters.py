@@ -1,6 +1,6 @@
 """Run a linter on every source file that legacy_files.txt does not exempt.
 
-    linters.py ruff|mypy|shellcheck|eslint
+    linters.py ruff|mypy|shellcheck|eslint|perlcritic
 """
 
 import os
@@ -16,7 +16,7 @@ LEGACY = ROOT / "tests/lint/legacy_files.txt"
 def language(path):
     if path.suffix:
         return {".c": "c", ".h": "c", ".py": "python", ".sh": "shell", ".js": "javascript"}.get(path.suffix)
-    shebangs = {"python": rb"#!.*python", "shell": rb"#!.*\b(ba|da)?sh\b"}
+    shebangs = {"python": rb"#!.*python", "shell": rb"#!.*\b(ba|da)?sh\b", "perl": rb"#!.*perl"}
     return next((name for name, pattern in shebangs.items() if re.match(pattern, path.read_bytes())), None)
 
 
@@ -51,6 +51,10 @@ def eslint():
     return subprocess.call(command, cwd=ROOT, env=os.environ | {"NODE_PATH": "/usr/share/nodejs"})
 
 
+def perlcritic():
+    return subprocess.call(["perlcritic", "--stern", "--quiet", *sources("perl")], cwd=ROOT)
+
+
 if __name__ == "__main__":
     match sys.argv[1:]:
         case ["ruff"]:
@@ -61,5 +65,7 @@ if __name__ == "__main__":
             sys.exit(shellcheck())
         case ["eslint"]:
             sys.exit(eslint())
+        case ["perlcritic"]:
+            sys.exit(perlcritic())
         case _:
             sys.exit(__doc__)

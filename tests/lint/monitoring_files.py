@@ -31,6 +31,8 @@ def anchors(path):
 class Files(unittest.TestCase):
     def test_what_is_asked_for_is_exported(self):
         metrics = {**m.exported_by("broker"), **m.exported_by("sidecar")}
+        exporter = (m.ROOT / "manifests/helm/stepdown/scripts/export-zookeeper").read_text()
+        metrics |= dict.fromkeys(re.findall(r"stepdown_[a-z_]+", exporter), False)
         self.assertGreater(len(metrics), 30)
         of_gate = [s for r in m.rules(m.GATE_ALERTS) for s in m.series(r["expr"]) if s[0] not in m.OF_PROMETHEUS]
         self.assertEqual([name for name, _ in m.wanted() + of_gate if not m.is_exported(name, metrics)], [])

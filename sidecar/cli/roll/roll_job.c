@@ -14,7 +14,7 @@
 
 struct job {
         const struct roll_setup *setup;
-        const char *name;
+        const char *name; /* NULL in a roll by hand */
         struct kube_target target;
         struct kube_set set; /* as first read with this Job's name */
         struct ensemble_watch ensemble;
@@ -72,7 +72,7 @@ static enum job_wait delete_predecessors(struct job *j)
         deleted = call(j, "DELETE", "apis/batch", others, NULL);
         if (!deleted)
                 return JOB_WAIT_API;
-        reason_format(&j->why, "the previous Job has not ended");
+        reason_format(&j->why, "deleting the Jobs of earlier revisions");
         j->is_alone = json_array_size(json_object_get(deleted, "items")) == 0;
         return j->is_alone ? JOB_WAIT_NONE : JOB_WAIT_PREDECESSOR;
 }
@@ -88,11 +88,12 @@ static enum job_wait undo_leftovers(struct job *j, const struct kube_pods *pods)
         return j->has_undone ? JOB_WAIT_NONE : JOB_WAIT_CONTROLLER;
 }
 
-static enum job_wait check_zookeeper(struct job *j)
+static enum job_wait renew_zookeeper(struct job *j)
 {
         cleanup_with(kube_pods_done) struct kube_pods pods = {0};
         struct kube_target target = j->target;
         enum ensemble_progress progress;
+        const struct pod *next;
         struct kube_set set;
 
         if (!kube_is_name(j->set.zookeeper))
@@ -101,10 +102,27 @@ static enum job_wait check_zookeeper(struct job *j)
         if (kube_find_pods(&target, &set, &pods, j->why.text) < 0 ||
             roll_plan_delete_broken(&target, &set, &pods, j->why.text) < 0)
                 return JOB_WAIT_API;
+        next = job_choose_server(&j->ensemble, &set, &pods, clock_mono_ms());
+        /* A roll by hand may be the repair of a broker whose node also runs the missing server. */
+        if (!j->name && !j->ensemble.was_outdated)
+                return JOB_WAIT_NONE;
+        if (next) {
+                if (kube_delete_pod(&target, next, j->why.text) < 0)
+                        return JOB_WAIT_API;
+                (void)cli_fail(CLI_OK, "roll", "replacing the outdated pod %s", next->name);
+        }
         progress = job_judge_ensemble(&j->ensemble, &set, &pods, clock_mono_ms(), &j->why);
         if (progress == ENSEMBLE_HAS_FAILED)
                 j->status = cli_fail(CLI_RISK, "roll", "giving up: %s", j->why.text);
         return progress == ENSEMBLE_IS_WHOLE ? JOB_WAIT_NONE : JOB_WAIT_ZOOKEEPER;
+}
+
+/* A server may have stopped during the roll. A later revision's pods are left to its own Job. */
+static enum job_wait await_zookeeper(struct job *j)
+{
+        cleanup_with(kube_pods_done) struct kube_pods pods = {0};
+
+        return claim_revision(j, &pods) == JOB_WAIT_REVISION ? JOB_WAIT_NONE : renew_zookeeper(j);
 }
 
 static enum job_wait plan(struct job *j)
@@ -139,7 +157,7 @@ static enum job_wait prepare(struct job *j)
         }
         wait = undo_leftovers(j, &pods);
         /* Without a controller, ZooKeeper's pods may need their repair first. */
-        return check_zookeeper(j) ?: wait ?: plan(j);
+        return renew_zookeeper(j) ?: wait ?: plan(j);
 }
 
 /* Repeats @step until it waits for nothing, or until the Job has failed. */
@@ -195,6 +213,20 @@ static int finish(struct job *j)
         return cli_fail(j->status ?: CLI_UNAVAILABLE, "roll", "%s", j->why.text);
 }
 
+int roll_job_renew_zookeeper(const struct roll_setup *setup)
+{
+        cleanup_with(kube_pods_done) struct kube_pods pods = {0};
+        struct job j = {.setup = setup};
+
+        if (kube_target_init(&j.target, setup->options, j.why.text) < 0)
+                return cli_fail(CLI_USAGE, "roll", "%s", j.why.text);
+        if (kube_find_pods(&j.target, &j.set, &pods, j.why.text) < 0)
+                j.status = cli_fail(CLI_UNAVAILABLE, "roll", "%s", j.why.text);
+        await(&j, renew_zookeeper);
+        kube_target_done(&j.target);
+        return j.status;
+}
+
 int roll_job_run(const struct roll_setup *setup, int (*run)(const struct roll_setup *setup))
 {
         struct job j = {.setup = setup, .name = setup->options->job};
@@ -206,7 +238,7 @@ int roll_job_run(const struct roll_setup *setup, int (*run)(const struct roll_se
         await(&j, prepare);
         if (j.status == CLI_OK && setup->record->roll.n > 0) {
                 j.status = run(setup);
-                await(&j, check_zookeeper);
+                await(&j, await_zookeeper);
         }
         status = finish(&j);
         kube_target_done(&j.target);

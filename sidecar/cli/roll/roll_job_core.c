@@ -28,6 +28,32 @@ static const struct pod *find_pod(const struct kube_pods *pods, int32_t ordinal)
         return NULL;
 }
 
+const struct pod *job_choose_server(struct ensemble_watch *w, const struct kube_set *set,
+                                    const struct kube_pods *pods, int64_t now_ms)
+{
+        const struct pod *last = NULL, *stalled = NULL;
+        bool are_all_ready = true;
+
+        for (int32_t ordinal = set->ordinals.first; ordinal < set->ordinals.end; ordinal++) {
+                const struct pod *pod = find_pod(pods, ordinal);
+
+                are_all_ready &= pod && pod->ready && !pod->terminating;
+                if (!pod || pod->terminating || strcmp(pod->revision, set->revision) == 0)
+                        continue;
+                last = pod;
+                stalled = pod->ready ? stalled : pod;
+        }
+        w->was_outdated |= last != NULL;
+        w->stalled_since_ms = stalled ? w->stalled_since_ms ?: now_ms : 0;
+        if (!stalled)
+                return are_all_ready ? last : NULL;
+        /* A new pod is part of the quorum before it is ready. Later, the new revision may be its cure. */
+        if (now_ms - w->stalled_since_ms < ENSEMBLE_JOIN_MS)
+                return NULL;
+        w->stalled_since_ms = 0;
+        return stalled;
+}
+
 enum ensemble_progress job_judge_ensemble(struct ensemble_watch *w, const struct kube_set *set,
                                           const struct kube_pods *pods, int64_t now_ms, struct reason *why)
 {
@@ -43,15 +69,21 @@ enum ensemble_progress job_judge_ensemble(struct ensemble_watch *w, const struct
                 if (pod && (pod->ready || pod->terminating))
                         continue;
                 if (w->ordinal != ordinal)
-                        *w = (struct ensemble_watch){.ordinal = ordinal};
+                        w->clocks = (struct pod_clocks){0};
+                w->ordinal = ordinal;
                 reason_format(why, "ZooKeeper's pod %d is not ready%s%s", (int)ordinal,
                               obstacle[0] ? ": " : "", obstacle);
+                /* It is about to be replaced, so its failures say nothing about this revision. */
+                if (pod && strcmp(pod->revision, set->revision) != 0) {
+                        w->clocks = (struct pod_clocks){0};
+                        return ENSEMBLE_IS_AWAITED;
+                }
                 /* The Job's own clock limits the waits that can take minutes. */
                 return pod_plan_has_failed(&w->clocks, pod, INT64_MAX, now_ms) ? ENSEMBLE_HAS_FAILED
                                                                                : ENSEMBLE_IS_AWAITED;
         }
-        *w = (struct ensemble_watch){0};
-        reason_format(why, "Kubernetes is replacing ZooKeeper's pods");
+        w->clocks = (struct pod_clocks){0};
+        reason_format(why, "ZooKeeper's pods are being replaced");
         return is_updating ? ENSEMBLE_IS_AWAITED : ENSEMBLE_IS_WHOLE;
 }
 

@@ -27,9 +27,13 @@ struct job_clocks {
 bool job_has_waited_enough(struct job_clocks *clocks, enum job_wait wait, int64_t elapsed_ms,
                            const struct roll_options *o);
 
+#define ENSEMBLE_JOIN_MS 60000 /* a server that can join its quorum is ready by then */
+
 struct ensemble_watch {
         int32_t ordinal; /* of the server that is awaited */
         struct pod_clocks clocks;
+        int64_t stalled_since_ms; /* since when an outdated pod is not ready; 0: none is */
+        bool was_outdated;        /* some pod, at any poll */
 };
 
 enum ensemble_progress { ENSEMBLE_IS_WHOLE, ENSEMBLE_IS_AWAITED, ENSEMBLE_HAS_FAILED };
@@ -37,6 +41,10 @@ enum ensemble_progress { ENSEMBLE_IS_WHOLE, ENSEMBLE_IS_AWAITED, ENSEMBLE_HAS_FA
 /* Whether every ZooKeeper pod is up to date and in the quorum; otherwise sets @why. @w starts zeroed. */
 enum ensemble_progress job_judge_ensemble(struct ensemble_watch *w, const struct kube_set *set,
                                           const struct kube_pods *pods, int64_t now_ms, struct reason *why);
+/* The outdated ZooKeeper pod to delete now, or NULL. A ready one is chosen only while all others are ready.
+ */
+const struct pod *job_choose_server(struct ensemble_watch *w, const struct kube_set *set,
+                                    const struct kube_pods *pods, int64_t now_ms);
 
 enum job_ending {
         JOB_STAYS,   /* as the record of its failure */

@@ -31,6 +31,7 @@
 #define LOOK_MS          250
 #define REFRESH_MS       1000
 #define SLOW_STOP_MS     15000
+#define SILENCE_MS       10000
 #define FORECAST_LINE_MS 60000
 
 struct run {
@@ -43,7 +44,7 @@ struct run {
         struct roll_watch *watch;
         struct forecaster *forecaster;
         enum forecast_phase told_forecast;
-        int64_t told_forecast_ms;
+        int64_t told_forecast_ms, silent_since_ms;
         struct roll_drains *drains;
         struct roll_force *force; /* NULL unless it is `stepdown restart` */
         struct roll_backend *backend;
@@ -509,6 +510,10 @@ static void show_forecast(struct run *run, int32_t id)
         if (f.phase == FORECAST_CATCHING_UP && f.catch_up.state != CATCH_UP_MOVING &&
             !forecast_is_stalled(&f))
                 return;
+        /* A broker that has just registered is silent until it has loaded the cluster's metadata. */
+        run->silent_since_ms = f.phase == FORECAST_SILENT ? run->silent_since_ms ?: clock_mono_ms() : 0;
+        if (f.phase == FORECAST_SILENT && clock_mono_ms() - run->silent_since_ms < SILENCE_MS)
+                return;
         if (f.phase == run->told_forecast && clock_mono_ms() - run->told_forecast_ms < FORECAST_LINE_MS)
                 return;
         run->told_forecast = f.phase;
@@ -542,8 +547,10 @@ static int on_refresh(struct loop *l, void *userdata)
                 i++;
         if (i < roll->n)
                 show_forecast(run, roll->brokers[i].id);
-        else
+        if (i == roll->n) {
                 run->told_forecast = FORECAST_NONE;
+                run->silent_since_ms = 0;
+        }
         if (i == roll->n && next && next->phase == ROLL_WAITING && next->attempts > 0)
                 (void)take_forecast(run, FORECAST_FOR_STOP, next->id); /* its check has failed */
         if (run->setup->options->is_local)

@@ -165,6 +165,49 @@ static void an_ensemble_is_whole_when_every_pod_is_current_and_ready(void **stat
         assert_int_equal(job_judge_ensemble(&w, &servers, &pods, 60003, &why), ENSEMBLE_IS_AWAITED);
 }
 
+static void a_ready_server_is_replaced_only_while_all_are_ready(void **state)
+{
+        static struct kube_pods pods = {.n = 3,
+                                        .items = {{.name = "z-0", .revision = "old", .ready = true},
+                                                  {.name = "z-1", .revision = "old", .ready = true},
+                                                  {.name = "z-2", .revision = "new", .ready = true}}};
+        const struct kube_set servers = {.revision = "new", .ordinals = {0, 3}};
+        struct ensemble_watch w = {0};
+
+        (void)state;
+        assert_ptr_equal(job_choose_server(&w, &servers, &pods, 1), &pods.items[1]);
+        pods.items[1].terminating = true;
+        assert_null(job_choose_server(&w, &servers, &pods, 2));
+        pods.items[1] = (struct pod){.name = "z-1", .revision = "new"};
+        assert_null(job_choose_server(&w, &servers, &pods, 3));
+        assert_null(job_choose_server(&w, &servers, &pods, 10 * ENSEMBLE_JOIN_MS));
+        pods.items[1].ready = true;
+        pods.n = 2;
+        assert_null(job_choose_server(&w, &servers, &pods, 11 * ENSEMBLE_JOIN_MS));
+}
+
+static void outdated_servers_outside_the_quorum_are_replaced_one_per_minute(void **state)
+{
+        static struct kube_pods pods = {.n = 3,
+                                        .items = {{.name = "z-0", .revision = "old", .stuck = "no image"},
+                                                  {.name = "z-1", .revision = "old"},
+                                                  {.name = "z-2", .revision = "old", .ready = true}}};
+        const struct kube_set servers = {.revision = "new", .ordinals = {0, 3}};
+        struct ensemble_watch w = {0};
+        struct reason why;
+
+        (void)state;
+        assert_null(job_choose_server(&w, &servers, &pods, 1));
+        assert_int_equal(job_judge_ensemble(&w, &servers, &pods, 1, &why), ENSEMBLE_IS_AWAITED);
+        assert_null(job_choose_server(&w, &servers, &pods, ENSEMBLE_JOIN_MS));
+        assert_ptr_equal(job_choose_server(&w, &servers, &pods, ENSEMBLE_JOIN_MS + 1), &pods.items[1]);
+        assert_int_equal(job_judge_ensemble(&w, &servers, &pods, ENSEMBLE_JOIN_MS + 1, &why),
+                         ENSEMBLE_IS_AWAITED);
+        pods.items[1].revision = "new";
+        assert_null(job_choose_server(&w, &servers, &pods, ENSEMBLE_JOIN_MS + 2));
+        assert_ptr_equal(job_choose_server(&w, &servers, &pods, 2 * ENSEMBLE_JOIN_MS + 2), &pods.items[0]);
+}
+
 static void only_a_job_that_has_failed_by_itself_stays(void **state)
 {
         const struct kube_set own = {.job = "a", .revision = "1", .generation = 1};
@@ -190,6 +233,8 @@ int main(void)
                 cmocka_unit_test(a_dry_run_allows_for_what_the_old_pod_frees),
                 cmocka_unit_test(each_wait_of_a_job_has_its_own_clock),
                 cmocka_unit_test(an_ensemble_is_whole_when_every_pod_is_current_and_ready),
+                cmocka_unit_test(a_ready_server_is_replaced_only_while_all_are_ready),
+                cmocka_unit_test(outdated_servers_outside_the_quorum_are_replaced_one_per_minute),
                 cmocka_unit_test(only_a_job_that_has_failed_by_itself_stays),
         };
 

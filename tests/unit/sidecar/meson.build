@@ -24,6 +24,7 @@ foreach name, deps : {
     'sidecar_config': [],
     'wait_core': [],
     'waits_core': [],
+    'zookeeper_turn': [],
     'drain_run': [sidecar_fake_dep],
 }
     exe = executable('test_' + name, 'test_' + name + '.c', dependencies: [sidecar_dep, cmocka_dep] + deps,

@@ -22,6 +22,11 @@ app.kubernetes.io/component: broker
 {{- if ne (toString (.Values.roll).automatic) "false" }}true{{ end }}
 {{- end }}
 
+{{/* Whether the gate checks the stops of the release's own ZooKeeper: "true" or empty. */}}
+{{- define "stepdown.gatesZookeeper" -}}
+{{- if and .Values.evictionGate.enabled (not .Values.zookeeper.connect) }}true{{ end }}
+{{- end }}
+
 {{- define "stepdown.zookeeperConnect" -}}
 {{- $servers := list }}
 {{- range until 3 }}

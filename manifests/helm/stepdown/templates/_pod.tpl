@@ -119,6 +119,9 @@ spec:
         {{- if $tokenSecret }}
         - {name: STEPDOWN_SIDECAR_GATE_TOKEN_FILE, value: /etc/stepdown-gate-token/token}
         {{- end }}
+        {{- if include "stepdown.gatesZookeeper" . }}
+        - {name: STEPDOWN_SIDECAR_GATE_ZOOKEEPER, value: stepdown-zookeeper}
+        {{- end }}
         {{- with .Values.evictionGate.leavingTaints }}
         - {name: STEPDOWN_SIDECAR_GATE_LEAVING_TAINTS, value: {{ join "," . | quote }}}
         {{- end }}

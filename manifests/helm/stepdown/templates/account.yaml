@@ -23,8 +23,13 @@ rules:
   {{- if .Values.events }}
   - {apiGroups: [""], resources: [events], verbs: [create]}
   {{- end }}
-{{- if or .Values.sasl.secretName .Values.zookeeper.secretName }}
+  {{- if include "stepdown.gatesZookeeper" . }}
+  - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [stepdown-zookeeper], verbs: [get, create, update]}
+  {{- end }}
+  {{- if or .Values.sasl.secretName .Values.zookeeper.secretName (include "stepdown.gatesZookeeper" .) }}
   - {apiGroups: [""], resources: [pods], verbs: [list]}
+  {{- end }}
+{{- if or .Values.sasl.secretName .Values.zookeeper.secretName }}
   - {apiGroups: [""], resources: [secrets], resourceNames: [stepdown-in-use], verbs: [get, patch]}
 ---
 # The pods store the credentials that they share here.
@@ -48,7 +53,7 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: stepdown}
 subjects:
   - {kind: ServiceAccount, name: stepdown, namespace: {{ quote .Release.Namespace }}}
-{{- if or .Values.racks.nodeLabel .Values.evictionGate.leavingTaints }}
+{{- if or .Values.racks.nodeLabel .Values.evictionGate.leavingTaints (include "stepdown.gatesZookeeper" .) }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

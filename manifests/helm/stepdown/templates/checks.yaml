@@ -121,6 +121,12 @@
 {{- end }}
 {{- end }}
 
+{{- /* Server-side apply cannot remove this field, which Kubernetes has added, and would fail halfway through. */}}
+{{- $servers := lookup "apps/v1" "StatefulSet" .Release.Namespace "stepdown-zookeeper" }}
+{{- if and (not .Values.zookeeper.connect) (dig "spec" "updateStrategy" "rollingUpdate" "" $servers) }}
+{{- fail (printf `the roll now replaces ZooKeeper's pods, which needs one change by hand: run kubectl -n %s patch statefulset stepdown-zookeeper -p '{"spec": {"updateStrategy": {"rollingUpdate": null}}}' and upgrade again` .Release.Namespace) }}
+{{- end }}
+
 {{- $sizes := dict "stepdown" (list "storage.size" .Values.storage.size) }}
 {{- if not .Values.zookeeper.connect }}
 {{- $_ := set $sizes "stepdown-zookeeper" (list "zookeeper.storage.size" .Values.zookeeper.storage.size) }}

@@ -90,4 +90,26 @@ webhooks:
           oldObject.spec.replicas > 0 &&
           object.spec.?ordinals.?start.orValue(0) != oldObject.spec.?ordinals.?start.orValue(0))
     clientConfig: *client
+  {{- if include "stepdown.gatesZookeeper" . }}
+  - name: zookeeper.stepdown.internal
+    admissionReviewVersions: [v1]
+    sideEffects: NoneOnDryRun
+    failurePolicy: Ignore
+    timeoutSeconds: 10
+    matchPolicy: Equivalent
+    namespaceSelector: *namespace
+    objectSelector:
+      matchLabels: {app.kubernetes.io/name: stepdown-zookeeper}
+    rules:
+      - {apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [pods], scope: Namespaced}
+    {{- /* The API server decides these itself, so no fault of the gate can block a repair or the way out. */}}
+    matchConditions:
+      - name: is-ready
+        expression: >-
+          !has(oldObject.metadata.deletionTimestamp) && has(oldObject.status.conditions) &&
+          oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+      - name: is-not-forced
+        expression: "!has(request.options.gracePeriodSeconds) || request.options.gracePeriodSeconds > 1"
+    clientConfig: *client
+  {{- end }}
 {{- end }}

@@ -17,6 +17,20 @@ spec:
       authorization: {credentials: {name: {{ quote . }}, key: token}}
       {{- end }}
     - port: status
+{{- if not .Values.zookeeper.connect }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: stepdown-zookeeper
+  namespace: {{ quote $.Release.Namespace }}
+  labels: {{ include "stepdown.labels" (list $ $.Values.monitoring.labels) }}
+spec:
+  selector:
+    matchLabels: {app.kubernetes.io/name: stepdown-zookeeper}
+  podMetricsEndpoints:
+    - port: metrics
+{{- end }}
 {{- end }}
 {{- with .Values.monitoring.rules }}
 {{- $groups := required "monitoring.rules has no groups: use --set-file monitoring.rules=docs/monitoring/alerts.yaml" (fromYaml .).groups }}

@@ -1,24 +1,6 @@
 {{- if not .Values.zookeeper.connect }}
 {{- $labels := "app.kubernetes.io/name: stepdown-zookeeper" }}
 {{- $zookeeper := .Values.zookeeper }}
-{{- $pod := include "stepdown.zookeeperPod" . }}
-
-{{- /* A RollingUpdate deletes the last pod even while another is down, and server-side apply cannot change it to OnDelete. */}}
-{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace "stepdown-zookeeper" }}
-{{- $restarts := and (eq (dig "spec" "updateStrategy" "type" "" $live) "RollingUpdate") (ne (dig "metadata" "annotations" "stepdown/pod" "" $live) (sha256sum $pod)) }}
-{{- $ready := list }}
-{{- range $i := until 3 }}
-{{- $server := lookup "v1" "Pod" $.Release.Namespace (printf "stepdown-zookeeper-%d" $i) }}
-{{- range dig "status" "conditions" list $server }}
-{{- if and (eq .type "Ready") (eq .status "True") (not $server.metadata.deletionTimestamp) }}{{ $ready = append $ready $i }}{{ end }}
-{{- end }}
-{{- end }}
-{{- /* One ready pod proves that there is a quorum to lose. */}}
-{{- range until 2 }}
-{{- if and $restarts $ready (not (has . $ready)) }}
-{{- fail (printf "stepdown-zookeeper-%d is not ready, so ZooKeeper would lose its quorum when this upgrade restarts stepdown-zookeeper-2: wait until it is ready, or see \"Change ZooKeeper while a server is down\" in docs/operating/kubernetes-upgrades.md" .) }}
-{{- end }}
-{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -62,15 +44,16 @@ metadata:
   name: stepdown-zookeeper
   namespace: {{ quote $.Release.Namespace }}
   {{- include "stepdown.commonLabels" $ }}
-  annotations: {stepdown/pod: {{ sha256sum $pod | quote }}}
 spec:
   serviceName: stepdown-zookeeper
   replicas: 3
   podManagementPolicy: Parallel  # no server is ready without a quorum
-  {{- /* With minReadySeconds, a node drain could evict one server while Kubernetes waits to replace another. */}}
+  {{- /* The roll replaces the pods. A RollingUpdate would delete the last one even while another is down. The null lets
+  client-side apply change the strategy. */}}
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   selector:
     matchLabels: {{- $labels | nindent 6 }}
-  template: {{- $pod | nindent 4 }}
+  template: {{- include "stepdown.zookeeperPod" . | nindent 4 }}
   volumeClaimTemplates: {{- include "stepdown.claim" $zookeeper.storage | nindent 4 }}
 ---
 apiVersion: policy/v1
@@ -101,6 +84,7 @@ spec:
       ports: [{port: 2181}]
     - from: [{podSelector: {matchLabels: {{ fromYaml $labels | toJson }}}}]
       ports: [{port: 2888}, {port: 3888}]
+    - ports: [{port: 7000}]
 {{- end }}
 {{- end }}
 
@@ -120,12 +104,26 @@ spec:
   containers:
     - name: zookeeper
       image: {{ quote $zookeeper.image }}
-      command: [/bin/bash, -euc, {{ .Files.Get "scripts/run-zookeeper" | quote }}]
+      command: [/bin/bash, -euc, {{ .Files.Get "scripts/run-zookeeper" | quote }}, zookeeper, {{ .Files.Get "scripts/export-zookeeper" | quote }}]
       env:
         - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
         - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
       ports:
         - {name: client, containerPort: 2181}
+        - {name: metrics, containerPort: 7000}
+      {{- /* A server without a quorum responds too, so only one that hangs is restarted. */}}
+      {{- $responds := list "/bin/bash" "-c" "exec 3<>/dev/tcp/127.0.0.1/2181 && echo srvr >&3 && read -r <&3" | toJson }}
+      startupProbe:  # it responds only after it has loaded its data
+        exec: {command: {{ $responds }}}
+        periodSeconds: 5
+        timeoutSeconds: 5
+        failureThreshold: 360
+      livenessProbe:
+        exec: {command: {{ $responds }}}
+        periodSeconds: 10
+        timeoutSeconds: 5
+        failureThreshold: 6
+        terminationGracePeriodSeconds: 5
       readinessProbe:  # a member of the quorum: the disruption budget counts ready pods
         exec:
           {{- /* A timeout kills only the first process. A grep that outlived it would keep a hung server ready. */}}
