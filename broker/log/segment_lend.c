@@ -57,7 +57,7 @@ void segment_note_next(struct segment *s, int64_t offset, int64_t position)
 /* --- where to stop --- */
 
 /* Batches from the one at @from on that end at @limit or before. */
-static int walk_to(struct segment *s, int64_t from, int64_t limit, int64_t *ret)
+static int walk_to(struct segment *s, int64_t from, int64_t limit, struct segment_cut *ret)
 {
         uint8_t window[SEGMENT_WINDOW];
         int64_t end = from;
@@ -74,18 +74,18 @@ static int walk_to(struct segment *s, int64_t from, int64_t limit, int64_t *ret)
                 segment_note_next(s, b.base_offset, b.position);
         if (r < 0 && r != -ENODATA)
                 return r;
-        *ret = end;
+        *ret = (struct segment_cut){end, r > 0 ? b.base_offset : INT64_MAX};
         return 0;
 }
 
-int segment_floor_end(struct segment *s, int64_t from, int64_t limit, int64_t *ret)
+int segment_floor_end(struct segment *s, int64_t from, int64_t limit, struct segment_cut *ret)
 {
         int32_t position = 0;
         char path[PATH_MAX];
         int r;
 
         if (limit >= atomic_load_explicit(&s->size, memory_order_acquire)) {
-                *ret = limit; /* which is where an append has ended */
+                *ret = (struct segment_cut){limit, INT64_MAX}; /* which is where an append has ended */
                 return 0;
         }
         r = segment_lock_offsets(s, INT64_MAX, limit);
@@ -147,7 +147,8 @@ int segment_loan_prepare(struct segment_loan *l, int64_t position, struct cache_
         int64_t now_ms = clock_mono_ms();
         bool is_trusted = l->intact_ms > 0 && now_ms - l->intact_ms < LOAN_INTACT_MS;
 
-        if (is_trusted && now_ms - l->checked_ms < LOAN_TRUST_MS && !segment_is_being_loaded(l->segment))
+        /* A load may evict these pages soon, but hardly in the moment between lending and sending them. */
+        if (is_trusted && now_ms - l->checked_ms < (segment_is_being_loaded(l->segment) ? 1 : LOAN_TRUST_MS))
                 return 0;
         /* A check needs whole batches, and @position may lie inside one. */
         if (!is_trusted)
