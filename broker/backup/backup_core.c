@@ -55,25 +55,17 @@ static json_t *owner_to_json(const struct backup_owner *owner)
         return json_pack("{s:i, s:s}", "broker_id", owner->broker_id, "cluster_id", owner->cluster_id);
 }
 
-/* Nearly all of the file, for which json_dumps() needs five times as long. It ends the outer object. */
-static int put_znodes(json_t *znodes, struct buf *out)
+/* The members are nearly all of the file, and json_dumps() needs five times as long for them. */
+int backup_put_member(struct buf *out, const char *path, const json_t *data)
 {
-        int r = buf_append_str(out, ",\"znodes\":{");
-        const char *path, *separator = "";
-        json_t *data;
+        int r = buf_append_str(out, ",") ?: znode_put_string(out, path) ?: buf_append_str(out, ":");
 
-        json_object_foreach(znodes, path, data)
-        {
-                r = r ?: buf_append_str(out, separator) ?: znode_put_string(out, path) ?: buf_append_str(out, ":");
-                if (r == 0)
-                        r = json_is_null(data) ? buf_append_str(out, "null")
-                                               : znode_put_string(out, json_string_value(data));
-                separator = ",";
-        }
-        return r ?: buf_append_str(out, "}}");
+        return r
+                       ?: json_is_null(data) ? buf_append_str(out, "null")
+                                             : znode_put_string(out, json_string_value(data));
 }
 
-int backup_format(const struct backup *b, struct buf *out)
+int backup_format(const struct backup *b, const struct buf *members, struct buf *out)
 {
         json_auto_t *o = json_pack("{s:i, s:I, s:i, s:i, s:i, s:i, s:I, s:I}", "version", 1, "serial",
                                    (json_int_t)b->serial, "read_ms", 0, "changed_ms", 0, "controller_epoch",
@@ -92,7 +84,11 @@ int backup_format(const struct backup *b, struct buf *out)
         body = json_dumps(o, JSON_COMPACT);
         if (!body)
                 return -ENOMEM;
-        r = buf_append(out, header, HEADER_BYTES) ?: buf_append(out, body, strlen(body) - 1) ?: put_znodes(b->znodes, out);
+        r = buf_append(out, header, HEADER_BYTES) ?: buf_append(out, body, strlen(body) - 1);
+        r = r ?: buf_append_str(out, ",\"znodes\":{");
+        if (r == 0 && members->len > 0) /* without the first comma */
+                r = buf_append(out, members->data + 1, members->len - 1);
+        r = r ?: buf_append_str(out, "}}");
         if (r < 0)
                 return r;
         format_header((const char *)out->data + HEADER_BYTES, out->len - HEADER_BYTES, header);

@@ -35,7 +35,10 @@ struct backup {
 };
 
 void backup_done(struct backup *b);
-int backup_format(const struct backup *b, struct buf *out) must_check;
+/* Appends a comma and one member of `znodes`. -ENOMEM. */
+int backup_put_member(struct buf *out, const char *path, const json_t *data) must_check;
+/* @members: all of `znodes`, from that function. -ENOMEM. */
+int backup_format(const struct backup *b, const struct buf *members, struct buf *out) must_check;
 /* -EBADMSG; -EPROTONOSUPPORT for a later version. */
 int backup_parse(const char *text, size_t len, struct backup *ret) must_check;
 /* Of one member of `znodes` or `deleting`. */

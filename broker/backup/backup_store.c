@@ -39,10 +39,8 @@ static int note_znode(json_t *znodes, const char *path, const struct zk_value *v
 {
         bool is_text = v->r == 0 && znode_text_valid(v->data, v->len);
 
-        if (v->r == -ENOENT || (v->r == 0 && v->len == 0)) {
-                (void)json_object_del(znodes, path); /* it may be absent */
+        if (v->r == -ENOENT || (v->r == 0 && v->len == 0))
                 return 0;
-        }
         if (v->r < 0 && v->r != -EPERM)
                 return v->r;
         return json_object_set_new(znodes, path, is_text ? json_stringn(v->data, v->len) : json_null()) < 0
@@ -85,40 +83,34 @@ int backup_read_znodes(struct zk_admin *z, struct backup *b)
         return read_roots((struct records_source){.z = z}, b->znodes);
 }
 
-static void drop_deleted(const struct mirror_core *cache, json_t *znodes)
+static int note_change(const struct mirror_core *cache, const char *path, json_t *znodes, json_t *changes)
 {
-        const char *path;
-        json_t *data;
-        void *next;
+        const struct mirror_node *n = map_get_str(cache->nodes, path);
+        json_auto_t *now = json_object();
+        int r = now ? 0 : -ENOMEM;
 
-        json_object_foreach_safe(znodes, next, path, data)
-        {
-                const struct mirror_node *n = map_get_str(cache->nodes, path);
-
-                if (!n || n->value.r == -ENOENT)
-                        (void)json_object_del(znodes, path);
-        }
+        /* A root's own data is not part of a backup. */
+        if (r == 0 && n && n->parent && n->value.r != -EAGAIN)
+                r = note_znode(now, path, &n->value);
+        return r ?: content_note(changes, znodes, path, json_object_get(now, path));
 }
 
-int backup_update_copy(const struct mirror_core *cache, struct mirror_copy *copy)
+int backup_read_changes(const struct mirror_core *cache, uint64_t since, json_t *znodes,
+                        const struct content_index *ix, json_t *changes)
 {
-        uint64_t since = copy->clock;
-        bool has_lost = false;
-        int r;
+        json_auto_t *all = NULL;
+        const char *path;
+        int r = 0;
 
         /* A denied folder replaces everything below it. */
-        if (since == 0 || cache->denial_changed > since) {
-                json_decref(copy->znodes);
-                copy->znodes = json_object();
-                since = 0;
+        if (mirror_core_recalls(cache, since) && cache->denial_changed <= since && ix->n_unreadable == 0) {
+                for (size_t i = 0; r == 0 && (path = mirror_core_change(cache, since, i)); i++)
+                        r = note_change(cache, path, znodes, changes);
+                return r;
         }
-        for (int i = 0; since > 0 && i < MIRROR_N_SCOPES; i++)
-                has_lost |= mirror_core_has_lost(cache, (enum mirror_scope)(1 << i), since);
-        if (has_lost)
-                drop_deleted(cache, copy->znodes);
-        r = read_roots((struct records_source){NULL, cache, since}, copy->znodes);
-        copy->clock = r < 0 ? 0 : cache->clock;
-        return r;
+        all = json_object();
+        return read_roots((struct records_source){.cache = cache}, all)
+                       ?: content_compare(changes, znodes, all);
 }
 
 int backup_read_deleting(struct zk_admin *z, struct backup *b)

@@ -9,7 +9,7 @@
  * The errors are those of zk_admin.h, unless stated. */
 #pragma once
 
-#include "backup/backup_core.h"
+#include "backup/content_core.h"
 #include "mirror/mirror_core.h"
 
 #define BACKUP_FOREIGN_FILE BACKUP_FILE ".foreign"
@@ -22,12 +22,10 @@ int backup_set_aside(const char *dir) must_check;
 /* Replaces `znodes`, also on failure. */
 int backup_read_znodes(struct zk_admin *z, struct backup *b) must_check;
 
-struct mirror_copy {
-        json_t *znodes; /* as in struct backup */
-        uint64_t clock; /* of the mirror, when they last equalled it; 0: never */
-};
-/* Applies the changes since then. It does not block. */
-int backup_update_copy(const struct mirror_core *cache, struct mirror_copy *copy) must_check;
+/* Notes in @changes how the mirror differs from @znodes, which equalled it at its clock @since. With 0, it
+ * compares everything. It does not block. */
+int backup_read_changes(const struct mirror_core *cache, uint64_t since, json_t *znodes,
+                        const struct content_index *ix, json_t *changes) must_check;
 
 /* Replaces `deleting`. Call it last, so that no request applies to a topic that was created again after it.
  */

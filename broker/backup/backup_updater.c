@@ -37,9 +37,9 @@ struct backup_updater {
         struct mirror_sync sync;     /* the last one */
         uint64_t cached_assignments; /* the version up to which the mirror has forgotten reassigned topics */
         struct backup last;
-        /* The next content is made from the one before the last, because it is compared with the last. */
-        struct mirror_copy spare;
-        uint64_t last_clock;              /* see struct mirror_copy */
+        struct content_index index;       /* of `last`, once the broker has started */
+        uint64_t last_clock;              /* of the mirror, when it last equalled `last`; 0: never */
+        bool is_torn;                     /* `last` has only part of a change, and must not be saved */
         struct backup rival;              /* until the broker has started */
         char writer[LINEAGE_WRITER_SIZE]; /* of this process's steps in the lineage */
         bool has_started;                 /* the broker may remember epochs that a restored ZooKeeper lacks */
@@ -88,10 +88,16 @@ void backup_updater_load(const struct backup_updater_options *o, const struct ba
         }
 }
 
+static int build_index(struct backup_updater *k)
+{
+        assert(k->has_started); /* until then, `last` may be exchanged for its rival */
+        return k->index.reassigning ? 0 : content_index_build(&k->index, k->last.znodes);
+}
+
 static int save(struct backup_updater *k)
 {
         cleanup_with(buf_donep) struct buf text = {0};
-        int r = backup_format(&k->last, &text);
+        int r = build_index(k) ?: backup_format(&k->last, &k->index.members, &text);
 
         for (size_t i = 0; r == 0 && i < k->n_writers; i++)
                 if (k->writers[i] && k->o.dir(i, k->o.userdata)[0])
@@ -291,29 +297,6 @@ static void forget_topic(const char *topic, void *cache)
         (void)mirror_core_forget(cache, path);
 }
 
-static bool shows_reassignment(const char *text)
-{
-        return text && (strstr(text, "\"adding_replicas\":{\"") || strstr(text, "\"removing_replicas\":{\""));
-}
-
-/* A reassignment can end without a change of the replicas. Returns whether there is one. @c may be NULL. */
-static bool forget_reassignments(const struct backup_updater *k, struct mirror_core *c)
-{
-        bool found = false;
-        const char *path;
-        json_t *data;
-
-        json_object_foreach(k->last.znodes, path, data)
-        {
-                if (backup_kind_of(path) != BACKUP_TOPIC || !shows_reassignment(json_string_value(data)))
-                        continue;
-                if (c)
-                        forget_path(path, c);
-                found = true;
-        }
-        return found;
-}
-
 struct outdated {
         struct backup_updater *backup_updater;
         const struct backup_marks *marks; /* NULL: everything is */
@@ -324,18 +307,39 @@ static void forget_outdated(struct mirror_core *c, void *userdata)
 {
         const struct outdated *o = userdata;
         struct backup_updater *k = o->backup_updater;
+        const char *path;
+        json_t *unused;
 
         k->cached_assignments = k->o.each_reassigned(k->cached_assignments, forget_topic, c, k->o.userdata);
-        (void)forget_reassignments(k, c);
+        /* A reassignment can end without a change of the replicas. */
+        json_object_foreach(k->index.reassigning, path, unused)
+        {
+                forget_path(path, c);
+        }
         if (o->marks)
                 recent_each_difference(o->marks, &k->last, forget_path, c);
         else
                 mirror_core_forget_all(c, MIRROR_ALL);
 }
 
-/* It fails while a missing znode cannot be marked, and so the backup keeps the proof that it existed. */
-static int copy_mirror(struct backup_updater *k, struct outdated *o, struct backup *ret)
+/* The content that a pass has read. */
+struct draft {
+        json_t *changes;    /* of the last backup's znodes */
+        struct backup rest; /* only `deleting` */
+        uint64_t clock;     /* of the mirror */
+        int64_t digest;     /* backup_content_digest() */
+};
+
+static void draft_done(struct draft *d)
 {
+        json_decref(d->changes);
+        backup_done(&d->rest);
+}
+
+/* It fails while a missing znode cannot be marked, and so the backup keeps the proof that it existed. */
+static int copy_mirror(struct backup_updater *k, struct outdated *o, struct draft *ret)
+{
+        const struct mirror_core *c;
         int r;
 
         k->sync = (struct mirror_sync){
@@ -344,20 +348,26 @@ static int copy_mirror(struct backup_updater *k, struct outdated *o, struct back
         if (r < 0)
                 return r;
         k->sync.why[0] = '\0';
-        r = backup_update_copy(mirror_lock(k->o.mirror), &k->spare);
+        json_decref(ret->changes);
+        ret->changes = json_object();
+        c = mirror_lock(k->o.mirror);
+        r = ret->changes ? backup_read_changes(c, k->last_clock, k->last.znodes, &k->index, ret->changes)
+                         : -ENOMEM;
+        ret->clock = c->clock;
         mirror_unlock(k->o.mirror);
-        json_decref(ret->znodes);
-        ret->znodes = json_incref(k->spare.znodes);
-        return r ?: backup_read_deleting(k->admin, ret);
+        r = r ?: backup_read_deleting(k->admin, &ret->rest);
+        ret->digest = content_digest_after(&k->index, k->last.znodes, ret->changes) +
+                      backup_digest(ret->rest.deleting);
+        return r;
 }
 
 /* No part of the result is older than the content that @marks records. */
-static int read_content(struct backup_updater *k, const struct backup_marks *marks, struct backup *ret)
+static int read_content(struct backup_updater *k, const struct backup_marks *marks, struct draft *ret)
 {
         int r = copy_mirror(k, &(struct outdated){k, marks}, ret);
 
-        if (r < 0 || recent_explains(marks, &k->last) ||
-            lineage_records(&marks->lineage, backup_content_digest(ret)))
+        if (r < 0 || recent_explains(marks, &k->last, k->index.digest + backup_digest(k->last.deleting)) ||
+            lineage_records(&marks->lineage, ret->digest))
                 return r;
         /* Another broker has recorded a change that this one cannot locate, and so may lack. */
         return copy_mirror(k, &(struct outdated){k, NULL}, ret);
@@ -366,9 +376,9 @@ static int read_content(struct backup_updater *k, const struct backup_marks *mar
 /* Makes @marks a lineage that records the content of @read, which was read after @marks. The write succeeds
  * only if no other broker has recorded anything meanwhile, so a later step never has older content. -ESTALE:
  * one has recorded other content, which may be newer. */
-static int record_content(struct backup_updater *k, struct backup_marks *marks, const struct backup *read)
+static int record_content(struct backup_updater *k, struct backup_marks *marks, const struct draft *read)
 {
-        const int64_t digest = backup_content_digest(read), change = marks->lineage.change.number;
+        const int64_t digest = read->digest, change = marks->lineage.change.number;
 
         for (int i = 0; !lineage_records(&marks->lineage, digest); i++) {
                 int r;
@@ -376,7 +386,7 @@ static int record_content(struct backup_updater *k, struct backup_marks *marks, 
                 if (marks->lineage.change.number != change || marks->recovering || i == MAX_RACES)
                         return -ESTALE;
                 r = lineage_record(&marks->lineage, k->writer, digest)
-                            ?: recent_update(marks, &k->last, read) ?: backup_write_lineage(k->admin, marks);
+                            ?: recent_update(marks, &k->last, read->changes, read->rest.deleting) ?: backup_write_lineage(k->admin, marks);
                 if (r == -ESTALE)
                         r = backup_read_marks(k->admin, marks);
                 if (r < 0)
@@ -385,27 +395,28 @@ static int record_content(struct backup_updater *k, struct backup_marks *marks, 
         return 0;
 }
 
-static int take_content(struct backup_updater *k, struct backup *read)
+static int take_content(struct backup_updater *k, struct draft *read)
 {
-        const struct mirror_copy before = {k->last.znodes, k->last_clock};
-        int r = leftover_note_retired(&k->last, k->o.broker_id, read->znodes);
+        int r = leftover_note_retired(&k->last, k->o.broker_id, read->changes);
 
         if (r < 0)
                 return r;
-        assert(read->znodes == k->spare.znodes);
-        k->last.znodes = k->spare.znodes;
-        k->last_clock = k->spare.clock;
-        k->spare = before;
+        k->last.znodes = k->last.znodes ?: json_object();
+        r = k->last.znodes ? content_apply(&k->index, k->last.znodes, read->changes) : -ENOMEM;
+        k->is_torn = r < 0;
+        k->last_clock = r < 0 ? 0 : read->clock;
+        if (r < 0)
+                return r;
         json_decref(k->last.deleting);
-        k->last.deleting = TAKE_PTR(read->deleting);
+        k->last.deleting = TAKE_PTR(read->rest.deleting);
         return 0;
 }
 
 /* The content and the lineage of a backup change together. */
 static int renew(struct backup_updater *k, struct reading *z)
 {
-        cleanup_with(backup_done) struct backup read = {0};
-        bool is_reassigning = forget_reassignments(k, NULL);
+        cleanup_with(draft_done) struct draft read = {0};
+        bool is_reassigning = json_object_size(k->index.reassigning) > 0;
         bool is_stale = atomic_exchange(&k->znodes_stale, false) || is_reassigning ||
                         !k->last.lineage.writers ||
                         !lineage_records(&z->marks.lineage, k->last.lineage.digest);
@@ -415,7 +426,7 @@ static int renew(struct backup_updater *k, struct reading *z)
         if (is_overtaken) {
                 k->znodes_stale = true;
                 schedule(k);
-                if (!k->last.znodes)
+                if (!k->last.znodes || k->is_torn)
                         return 0;
                 r = 0;
         }
@@ -442,7 +453,7 @@ static int run_pass(struct backup_updater *k)
         if (r < 0)
                 return r;
         if (m->result.finding == BACKUP_UPDATER_CURRENT)
-                return renew(k, &z);
+                return build_index(k) ?: renew(k, &z);
         m->backup_updater = k;
         post(TAKE_PTR(m), k->o.loop, deliver);
         return 0;
@@ -583,7 +594,7 @@ struct backup_updater *backup_updater_free(struct backup_updater *k)
         for (size_t i = 0; i < k->n_writers; i++)
                 (void)file_writer_free(k->writers[i]);
         free(k->writers);
-        json_decref(k->spare.znodes);
+        content_index_done(&k->index);
         backup_done(&k->last);
         backup_done(&k->rival);
         free(k);

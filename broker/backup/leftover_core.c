@@ -50,22 +50,22 @@ static int retire(struct backup *b, const char *topic, const struct uuid *id)
         return 0;
 }
 
-int leftover_note_retired(struct backup *b, int32_t broker, const json_t *later)
+int leftover_note_retired(struct backup *b, int32_t broker, json_t *changes)
 {
         const char *path;
         json_t *data;
 
-        json_object_foreach(b->znodes, path, data)
+        json_object_foreach(changes, path, data)
         {
                 cleanup_with(znode_topic_done) struct znode_topic before = {0}, now = {0};
                 const char *topic = strrchr(path, '/') + 1;
                 int r;
 
                 /* A deletion waits until the assigned brokers have removed their directories. */
-                if (backup_kind_of(path) != BACKUP_TOPIC || !has_changed(b->znodes, later, path) ||
+                if (backup_kind_of(path) != BACKUP_TOPIC || !has_changed(b->znodes, changes, path) ||
                     json_object_get(b->deleting, topic))
                         continue;
-                r = decode(b->znodes, path, &before) ?: decode(later, path, &now);
+                r = decode(b->znodes, path, &before) ?: decode(changes, path, &now);
                 if (r == 0 && assigns(&before, ANY_PARTITION, broker) && !uuid_is_zero(&before.id) &&
                     !uuid_equal(&before.id, &now.id))
                         r = retire(b, topic, &before.id);

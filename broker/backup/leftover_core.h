@@ -7,9 +7,9 @@
 
 #define RETIRED_MAX 1000 /* the oldest are forgotten */
 
-/* Call it before @later replaces the znodes of @b, the backup of @broker. It adds to `retired` the topics
- * that have gone without this broker, which therefore keeps their directories. -ENOMEM. */
-int leftover_note_retired(struct backup *b, int32_t broker, const json_t *later) must_check;
+/* Call it before @changes (content_core.h) are applied to @b, the backup of @broker. It adds to `retired` the
+ * topics that have gone without this broker, which therefore keeps their directories. -ENOMEM. */
+int leftover_note_retired(struct backup *b, int32_t broker, json_t *changes) must_check;
 
 struct replica_directory {
         int32_t broker;

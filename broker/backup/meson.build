@@ -1,5 +1,5 @@
-backup_sources = files('backup_core.c', 'backup_store.c', 'leftover_core.c', 'lineage_core.c', 'owner_core.c',
-    'recent_core.c')
+backup_sources = files('backup_core.c', 'backup_store.c', 'content_core.c', 'leftover_core.c', 'lineage_core.c',
+    'owner_core.c', 'recent_core.c')
 if zookeeper_dep.found()
     backup_sources += files('file_writer.c', 'backup_updater.c')
 endif

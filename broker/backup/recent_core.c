@@ -5,9 +5,11 @@
 
 #define ENTRY_OVERHEAD_BYTES 14 /* ten digits and the punctuation */
 
-static int64_t checksum_in(const struct backup *b, const char *path)
+/* @changes may be NULL. */
+static int64_t checksum_in(const struct backup *b, const json_t *changes, const char *path)
 {
-        const json_t *data = json_object_get(path[0] == '/' ? b->znodes : b->deleting, path);
+        const json_t *data =
+                path[0] == '/' ? content_value(b->znodes, changes, path) : json_object_get(b->deleting, path);
 
         return data ? backup_checksum(path, data) : 0;
 }
@@ -17,15 +19,14 @@ static int64_t recorded_checksum(const json_t *entry)
         return (uint32_t)json_integer_value(entry);
 }
 
-bool recent_explains(const struct backup_marks *marks, const struct backup *b)
+bool recent_explains(const struct backup_marks *marks, const struct backup *b, int64_t digest)
 {
-        int64_t digest = backup_content_digest(b);
         const char *path;
         json_t *entry;
 
         json_object_foreach(marks->recent, path, entry)
         {
-                digest += recorded_checksum(entry) - checksum_in(b, path);
+                digest += recorded_checksum(entry) - checksum_in(b, NULL, path);
         }
         return lineage_records(&marks->lineage, digest);
 }
@@ -38,36 +39,29 @@ void recent_each_difference(const struct backup_marks *marks, const struct backu
 
         json_object_foreach(marks->recent, path, entry)
         {
-                if (recorded_checksum(entry) != checksum_in(b, path))
+                if (recorded_checksum(entry) != checksum_in(b, NULL, path))
                         fn(path, userdata);
         }
 }
 
-/* Makes @path the newest entry, unless @recent already has its checksum. */
-static int note_path(json_t *recent, const char *path, const struct backup *read)
-{
-        const json_t *entry = json_object_get(recent, path);
-        int64_t checksum = checksum_in(read, path);
-
-        if (entry && recorded_checksum(entry) == checksum)
-                return 0;
-        (void)json_object_del(recent, path);
-        return json_object_set_new(recent, path, json_integer(checksum)) < 0 ? -ENOMEM : 0;
-}
-
-/* Notes the members of @these that @those lacks, or has with another value. */
-static int note_unequal(json_t *recent, json_t *these, const json_t *those, const struct backup *read)
+/* Makes each key of @paths the newest entry, unless @recent already has its checksum. */
+static int note_paths(json_t *recent, json_t *paths, const struct backup *b, const json_t *changes)
 {
         const char *path;
         json_t *value;
-        int r = 0;
 
-        json_object_foreach(these, path, value)
+        json_object_foreach(paths, path, value)
         {
-                if (r == 0 && !json_equal(value, json_object_get(those, path)))
-                        r = note_path(recent, path, read);
+                const json_t *entry = json_object_get(recent, path);
+                const int64_t checksum = checksum_in(b, changes, path);
+
+                if (entry && recorded_checksum(entry) == checksum)
+                        continue;
+                (void)json_object_del(recent, path);
+                if (json_object_set_new(recent, path, json_integer(checksum)) < 0)
+                        return -ENOMEM;
         }
-        return r;
+        return 0;
 }
 
 static void drop_oldest(json_t *recent)
@@ -90,15 +84,16 @@ static void drop_oldest(json_t *recent)
         }
 }
 
-int recent_update(struct backup_marks *marks, const struct backup *before, const struct backup *read)
+int recent_update(struct backup_marks *marks, const struct backup *before, json_t *changes, json_t *deleting)
 {
-        json_auto_t *recent = marks->recent ? json_copy(marks->recent) : json_object();
-        int r = recent ? note_unequal(recent, marks->recent, NULL, read) : -ENOMEM;
+        json_auto_t *recent = marks->recent ? json_copy(marks->recent) : json_object(),
+                    *requests = json_object();
+        const struct backup after = {.znodes = before->znodes, .deleting = deleting};
+        int r = recent && requests ? content_compare(requests, before->deleting, deleting) : -ENOMEM;
 
-        r = r ?: note_unequal(recent, before->znodes, read->znodes, read);
-        r = r ?: note_unequal(recent, read->znodes, before->znodes, read);
-        r = r ?: note_unequal(recent, before->deleting, read->deleting, read);
-        r = r ?: note_unequal(recent, read->deleting, before->deleting, read);
+        r = r ?: note_paths(recent, marks->recent, &after, changes);
+        r = r ?: note_paths(recent, changes, &after, changes);
+        r = r ?: note_paths(recent, requests, &after, changes);
         if (r < 0)
                 return r;
         drop_oldest(recent);

@@ -7,15 +7,16 @@
  * only difference to its backup. They are a hint: if they are wrong or missing, it reads everything. */
 #pragma once
 
-#include "backup/backup_core.h"
+#include "backup/content_core.h"
 
 #define RECENT_MAX_BYTES 16384 /* every broker reads them whenever a partition's state changes */
 
-/* Whether @b differs from the content that @marks records only in recent entries. */
-bool recent_explains(const struct backup_marks *marks, const struct backup *b);
+/* Whether @b differs from the content that @marks records only in recent entries. @digest is its
+ * backup_content_digest(). */
+bool recent_explains(const struct backup_marks *marks, const struct backup *b, int64_t digest);
 /* Calls @fn with each recent path whose value in @b is not the recorded one. */
 void recent_each_difference(const struct backup_marks *marks, const struct backup *b,
                             void (*fn)(const char *path, void *userdata), void *userdata);
-/* Makes `recent` of @marks describe @read, which the broker has read after @before. -ENOMEM. */
-int recent_update(struct backup_marks *marks, const struct backup *before, const struct backup *read)
+/* Makes `recent` of @marks describe the znodes of @before with @changes, and @deleting. -ENOMEM. */
+int recent_update(struct backup_marks *marks, const struct backup *before, json_t *changes, json_t *deleting)
         must_check;

@@ -168,17 +168,24 @@ void loader_on_topic_vanished(struct controller *c, struct ctx_topic *t)
         sender_kick_all(c);
 }
 
-static void forget_missing(struct controller *c, struct map *present)
+static int forget_missing(struct controller *c, const struct zk_result *res)
 {
+        cleanup_with(map_freep) struct map *present = map_new();
         size_t cursor = 0;
         void *v;
 
+        if (!present)
+                return -ENOMEM;
+        for (size_t i = 0; i < res->n_children; i++)
+                if (map_set(present, res->children[i], strlen(res->children[i]), c, NULL) < 0)
+                        return -ENOMEM;
         while (map_next(c->ctx.topics, &cursor, NULL, NULL, &v)) {
                 struct ctx_topic *t = v;
 
                 if (!map_get_str(present, t->name) && !t->deleting)
                         loader_on_topic_vanished(c, t);
         }
+        return 0;
 }
 
 /* Anybody may make a znode. Brokers refuse such a topic, and a name that is too long cannot even be sent. */
@@ -195,22 +202,23 @@ static bool legal_name(const char *name)
 
 static int collect(struct controller *c, const struct zk_result *res, char ***ret_names, size_t *ret_n)
 {
-        cleanup_with(map_freep) struct map *present = map_new();
         char **names = calloc(res->n_children + 1, sizeof(*names));
-        size_t n = 0;
+        size_t n = 0, n_known = 0;
 
-        if (!present || !names)
+        if (!names)
                 goto fail;
         for (size_t i = 0; i < res->n_children; i++) {
-                if (map_set(present, res->children[i], strlen(res->children[i]), c, NULL) < 0)
-                        goto fail;
-                if (ctx_topic(&c->ctx, res->children[i]) || !legal_name(res->children[i]))
+                const bool is_known = ctx_topic(&c->ctx, res->children[i]) != NULL;
+
+                n_known += is_known;
+                if (is_known || !legal_name(res->children[i]))
                         continue;
                 names[n] = strdup(res->children[i]);
                 if (!names[n++])
                         goto fail;
         }
-        forget_missing(c, present);
+        if (n_known < map_count(c->ctx.topics) && forget_missing(c, res) < 0)
+                goto fail;
         *ret_names = names;
         *ret_n = n;
         return 0;

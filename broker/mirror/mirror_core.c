@@ -21,6 +21,19 @@ static const struct {
         {"/kafka-acl-extended", MIRROR_ACLS, 3},
 };
 
+static void unsettle(struct mirror_node *n)
+{
+        if (!list_linked(&n->unsettled_sibling))
+                list_push_back(&n->parent->unsettled, &n->unsettled_sibling);
+}
+
+static void make_stale_if(struct mirror_node *n, bool condition)
+{
+        n->is_stale |= condition;
+        if (condition)
+                unsettle(n);
+}
+
 static struct mirror_node *add_node(struct mirror_core *c, struct mirror_node *parent, const char *path,
                                     enum mirror_scope scope, int depth)
 {
@@ -32,16 +45,46 @@ static struct mirror_node *add_node(struct mirror_core *c, struct mirror_node *p
         *n = (struct mirror_node){.parent = parent, .value.r = -EAGAIN, .scope = scope, .depth = depth};
         memcpy(n->path, path, size);
         list_init(&n->children);
-        list_push_back(parent ? &parent->children : &c->roots, &n->sibling);
+        list_init(&n->unsettled);
+        list_init(&n->sibling);
+        if (parent)
+                list_push_back(&parent->children, &n->sibling);
+        list_push_back(parent ? &parent->unsettled : &c->roots, &n->unsettled_sibling);
         return TAKE_PTR(n);
+}
+
+static void note_change(struct mirror_core *c, const struct mirror_node *n, uint64_t clock)
+{
+        struct mirror_change *entry = &c->journal[c->n_changes++ % MIRROR_JOURNAL];
+
+        c->journal_since = MAX(c->journal_since, entry->clock);
+        free(entry->path);
+        *entry = (struct mirror_change){clock, strdup(n->path)};
+        if (!entry->path)
+                c->journal_since = clock;
+}
+
+bool mirror_core_recalls(const struct mirror_core *c, uint64_t since)
+{
+        return since > 0 && since >= c->journal_since;
+}
+
+const char *mirror_core_change(const struct mirror_core *c, uint64_t since, size_t i)
+{
+        const struct mirror_change *entry = &c->journal[(c->n_changes - 1 - i) % MIRROR_JOURNAL];
+
+        assert(mirror_core_recalls(c, since));
+        return i < MIRROR_JOURNAL && entry->clock > since ? entry->path : NULL;
 }
 
 static void free_node(struct mirror_core *c, struct mirror_node *n)
 {
+        note_change(c, n, ++c->clock);
         list_for_each_safe (it, next, &n->children)
                 free_node(c, list_entry(it, struct mirror_node, sibling));
         (void)map_remove_str(c->nodes, n->path);
         list_remove(&n->sibling);
+        list_remove(&n->unsettled_sibling);
         free((char *)n->value.data);
         free(n->last_valid);
         free(n);
@@ -97,8 +140,10 @@ int mirror_core_init(struct mirror_core *c, int32_t broker)
 void mirror_core_done(struct mirror_core *c)
 {
         list_for_each_safe (it, next, &c->roots)
-                free_node(c, list_entry(it, struct mirror_node, sibling));
+                free_node(c, list_entry(it, struct mirror_node, unsettled_sibling));
         c->nodes = map_free(c->nodes);
+        for (size_t i = 0; i < MIRROR_JOURNAL; i++)
+                free(TAKE_PTR(c->journal[i].path));
 }
 
 /* --- guarded znodes --- */
@@ -188,7 +233,7 @@ unsigned mirror_core_forget(struct mirror_core *c, const char *path)
 
                 if (!n)
                         continue;
-                n->is_stale = true;
+                make_stale_if(n, true);
                 scope = n->scope;
         }
         return scope;
@@ -197,14 +242,14 @@ unsigned mirror_core_forget(struct mirror_core *c, const char *path)
 void mirror_core_forget_all(struct mirror_core *c, unsigned scopes)
 {
         map_for_each (struct mirror_node, n, c->nodes)
-                n->is_stale |= (n->scope & scopes) != 0;
+                make_stale_if(n, n->scope & scopes);
 }
 
 void mirror_core_forget_broken(struct mirror_core *c)
 {
         c->has_broken = false;
         map_for_each (struct mirror_node, n, c->nodes)
-                n->is_stale |= n->awaits_repair;
+                make_stale_if(n, n->awaits_repair);
 }
 
 static void note_loss(struct mirror_core *c, const struct mirror_node *n)
@@ -229,6 +274,7 @@ int mirror_core_store(struct mirror_core *c, struct mirror_node *n, const struct
                 memcpy(data, v->data ?: "", v->len);
                 free((char *)n->value.data);
                 n->since = c->clock + 1;
+                note_change(c, n, n->since);
                 if (n->value.r == 0 && v->r < 0)
                         note_loss(c, n);
                 if (n->value.r == -EPERM || v->r == -EPERM)
@@ -244,24 +290,39 @@ int mirror_core_store(struct mirror_core *c, struct mirror_node *n, const struct
         c->has_broken |= n->awaits_repair;
         n->seen = ++c->clock;
         n->is_stale = false;
+        if (v->r < 0)
+                unsettle(n);
         return 0;
 }
 
 int mirror_core_store_listing(struct mirror_core *c, struct mirror_node *folder, char *const *names, size_t n)
 {
         const uint64_t listing = ++c->listings;
+        const size_t name_at = strlen(folder->path) + 1;
+        struct list *expected = folder->children.next;
 
+        /* ZooKeeper lists a folder in nearly the same order each time. The children are kept in that order,
+         * which saves looking them up, and leaves those that are not listed in front. */
         for (size_t i = 0; i < n; i++) {
-                struct mirror_node *child = mirror_core_child(c, folder, names[i]);
+                struct mirror_node *child = list_entry(expected, struct mirror_node, sibling);
 
+                if (expected == &folder->children || strcmp(child->path + name_at, names[i]) != 0)
+                        child = mirror_core_child(c, folder, names[i]);
                 if (!child)
                         return -ENOMEM;
+                if (child->sibling.next != &folder->children)
+                        expected = child->sibling.next;
+                list_remove(&child->sibling);
+                list_push_back(&folder->children, &child->sibling);
                 child->listing = listing;
-                child->is_stale |= child->value.r < 0;
+                make_stale_if(child, child->value.r < 0);
         }
         mirror_for_each (child, &folder->children) {
-                if (child->value.r == -ENOENT || child->listing == listing)
+                if (child->listing == listing)
+                        break;
+                if (child->value.r == -ENOENT)
                         continue;
+                unsettle(child);
                 /* A later read may have found it, so only another read can tell. */
                 child->is_stale = child->seen > folder->seen;
                 if (child->is_stale)
@@ -269,6 +330,7 @@ int mirror_core_store_listing(struct mirror_core *c, struct mirror_node *folder,
                 free((char *)child->value.data);
                 child->value = (struct zk_value){.r = -ENOENT};
                 child->since = ++c->clock; /* after `seen`, because a listing is no proof */
+                note_change(c, child, child->since);
                 note_loss(c, child);
                 c->changed |= child->scope;
         }
@@ -286,10 +348,12 @@ static bool is_needed(const struct mirror_core *c, const struct mirror_node *n)
 
 static void sweep(struct mirror_core *c, struct mirror_node *folder)
 {
-        list_for_each_safe (it, next, &folder->children) {
-                struct mirror_node *n = list_entry(it, struct mirror_node, sibling);
+        list_for_each_safe (it, next, &folder->unsettled) {
+                struct mirror_node *n = list_entry(it, struct mirror_node, unsettled_sibling);
 
-                if (n->value.r != -ENOENT)
+                if (n->value.r == 0 && n->depth == 0 && !n->is_stale)
+                        list_remove(&n->unsettled_sibling);
+                else if (n->value.r != -ENOENT)
                         sweep(c, n);
                 else if (!is_needed(c, n))
                         free_node(c, n);
@@ -298,7 +362,7 @@ static void sweep(struct mirror_core *c, struct mirror_node *folder)
 
 void mirror_core_sweep(struct mirror_core *c, unsigned scopes)
 {
-        mirror_for_each (root, &c->roots)
+        mirror_for_each_unsettled (root, &c->roots)
                 if (root->scope & scopes)
                         sweep(c, root);
 }

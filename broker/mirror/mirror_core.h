@@ -16,6 +16,7 @@
 #define MIRROR_MISSING_PREFIX "DELETED, was: "
 
 #define MIRROR_N_SCOPES 5
+#define MIRROR_JOURNAL  1024 /* changes; a consumer that is further behind compares everything */
 
 /* Bits of a set. */
 enum mirror_scope {
@@ -29,6 +30,9 @@ enum mirror_scope {
 
 struct mirror_node {
         struct list sibling, children;
+        /* The children that a sync must visit: folders, and all that may be stale or have no value. Only the
+         * thread that changes the copy may use these. */
+        struct list unsettled_sibling, unsettled;
         struct mirror_node *parent; /* NULL for a root */
         struct zk_value value;      /* `r`: 0, -ENOENT, -EPERM, or -EAGAIN before the first read */
         char *last_valid;           /* of a guarded znode that has existed; "" if it never was valid */
@@ -45,17 +49,27 @@ struct mirror_node {
 #define mirror_for_each(var, siblings)                                                                       \
         for (struct mirror_node *var = list_entry((siblings)->next, struct mirror_node, sibling);            \
              &var->sibling != (siblings); var = list_entry(var->sibling.next, struct mirror_node, sibling))
+#define mirror_for_each_unsettled(var, list)                                                                 \
+        for (struct mirror_node *var = list_entry((list)->next, struct mirror_node, unsettled_sibling);      \
+             &var->unsettled_sibling != (list);                                                              \
+             var = list_entry(var->unsettled_sibling.next, struct mirror_node, unsettled_sibling))
 /* NOLINTEND(bugprone-macro-parentheses) */
 
 struct mirror_core {
-        struct map *nodes; /* by path */
-        struct list roots;
+        struct map *nodes;                                    /* by path */
+        struct list roots;                                    /* linked by `unsettled_sibling` */
         struct mirror_node *assignments, *settings, *brokers; /* three of the roots */
         struct mirror_node *defaults[3]; /* of the cluster, of this broker, and the remembered ones */
         uint64_t clock, listings, lost[MIRROR_N_SCOPES];
         uint64_t denial_changed; /* the clock when a read was last denied, or permitted again */
         bool has_broken;  /* a node has been found to await a repair since mirror_core_forget_broken() */
         unsigned changed; /* the scopes in which a value has changed; the caller resets it */
+        struct mirror_change {
+                uint64_t clock;
+                char *path;
+        } journal[MIRROR_JOURNAL]; /* a ring */
+        uint64_t n_changes;
+        uint64_t journal_since; /* the clock after which it lacks no change */
 };
 
 /* Here and below, the only error is -ENOMEM, and the call can be repeated. */
@@ -93,6 +107,10 @@ bool mirror_node_is_missing(const struct mirror_node *n);
 bool mirror_core_has_topic(const struct mirror_core *c, const char *topic);
 /* Whether a znode of @scope has been deleted or denied after the clock @since. */
 bool mirror_core_has_lost(const struct mirror_core *c, enum mirror_scope scope, uint64_t since);
+/* Whether mirror_core_change() has every change after the clock @since. Never for 0. */
+bool mirror_core_recalls(const struct mirror_core *c, uint64_t since);
+/* The path of the @i-th latest node that has changed or was freed after the clock @since; NULL: no more. */
+const char *mirror_core_change(const struct mirror_core *c, uint64_t since, size_t i);
 /* The children of a folder that have changed after the clock @since or have children, or all for 0. Their
  * values are borrowed. -EPERM if the folder or any child is denied. */
 int mirror_core_list(const struct mirror_core *c, const char *path, uint64_t since, struct arena *a,

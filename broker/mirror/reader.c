@@ -153,7 +153,7 @@ static int read_stale(struct mirror *m, struct list *siblings, unsigned scopes, 
         struct batch b = {.adds_defaults = adds_defaults};
         int r = 0;
 
-        mirror_for_each (n, siblings) {
+        mirror_for_each_unsettled (n, siblings) {
                 if (r == 0 && n->is_stale && (n->scope & scopes))
                         b.nodes[b.n++] = n;
                 if (b.n == BATCH_NODES)
@@ -169,7 +169,7 @@ int reader_read_settings(struct mirror *m)
 
         if (c->defaults[0]->is_stale || c->defaults[1]->is_stale || c->defaults[2]->is_stale)
                 r = read_batch(m, &(struct batch){.adds_defaults = true});
-        return r ?: read_stale(m, &c->settings->children, MIRROR_TOPICS, true);
+        return r ?: read_stale(m, &c->settings->unsettled, MIRROR_TOPICS, true);
 }
 
 static int list_folder(struct mirror *m, struct mirror_node *folder)
@@ -196,7 +196,7 @@ static int sync_level(struct mirror *m, struct list *siblings, const struct mirr
         const unsigned scopes = s->scopes;
         int r;
 
-        mirror_for_each (n, siblings) {
+        mirror_for_each_unsettled (n, siblings) {
                 /* A folder's metadata shows new and deleted children. Those of single users are too many. */
                 bool is_shared_folder = !n->parent || (n->scope == MIRROR_ACLS && n->depth > 0);
                 /* A repaired ACL comes with no notification. */
@@ -206,12 +206,12 @@ static int sync_level(struct mirror *m, struct list *siblings, const struct mirr
                                ((is_shared_folder && !s->is_reaction) || was_denied || n->needs_listing);
         }
         r = read_stale(m, siblings, scopes, false);
-        mirror_for_each (n, siblings) {
+        mirror_for_each_unsettled (n, siblings) {
                 if (r < 0 || n->depth == 0 || !(n->scope & scopes))
                         continue;
                 if (n->needs_listing && n->value.r != -EPERM)
                         r = list_folder(m, n);
-                r = r ?: sync_level(m, &n->children, s);
+                r = r ?: sync_level(m, &n->unsettled, s);
         }
         return r;
 }

@@ -140,17 +140,16 @@ static void find_candidates(struct subscription *s, struct buf *out)
         const struct mirror_core *c = mirror_lock(s->mirror);
         int r = 0;
 
-        /* A deleted znode may have no node any more. */
-        if (s->generation != s->scanned_generation ||
-            mirror_core_has_lost(c, MIRROR_TOPICS, s->scanned_clock)) {
+        if (s->generation != s->scanned_generation || !mirror_core_recalls(c, s->scanned_clock)) {
                 map_for_each (struct topic, t, s->topics)
                         r = r ?: buf_append(out, t->name, strlen(t->name) + 1);
         } else {
-                mirror_for_each (n, &c->settings->children)
-                        if (n->since > s->scanned_clock)
-                                r = r
-                                            ?: buf_append(out, mirror_node_name(n),
-                                                          strlen(mirror_node_name(n)) + 1);
+                const size_t name_at = strlen(ZNODE_CONFIG_TOPICS "/");
+                const char *path;
+
+                for (size_t i = 0; r == 0 && (path = mirror_core_change(c, s->scanned_clock, i)); i++)
+                        if (strncmp(path, ZNODE_CONFIG_TOPICS "/", name_at) == 0)
+                                r = buf_append(out, path + name_at, strlen(path + name_at) + 1);
         }
         s->scanned_clock = c->clock;
         s->scanned_generation = s->generation;

@@ -60,9 +60,9 @@ int upkeep_mark_missing(struct mirror *m)
 {
         int r = 0;
 
-        mirror_for_each (n, &m->core.brokers->children)
+        mirror_for_each_unsettled (n, &m->core.brokers->unsettled)
                 r = r ?: mark(m, n);
-        mirror_for_each (n, &m->core.settings->children)
+        mirror_for_each_unsettled (n, &m->core.settings->unsettled)
                 r = r ?: mark(m, n);
         return r ?: reader_read_settings(m);
 }

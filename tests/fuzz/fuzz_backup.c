@@ -2,6 +2,7 @@
  */
 #include "fuzz.h"
 
+#include "backup/content_core.h"
 #include "backup/leftover_core.h"
 #include "cli/recover/recover_core.h"
 #include "wire/crc32c.h"
@@ -14,13 +15,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         cleanup_with(backup_marks_done) struct backup_marks marks = {0};
         struct found_replica replica = {.broker = 1, .log = {.topic = "t", .partition = 2}};
         json_auto_t *empty = json_object();
+        cleanup_with(content_index_done) struct content_index index = {0};
+        json_auto_t *deletions = json_object();
 
         FUZZ_CHECK(buf_printf(&sealed, "%08x\n", crc32c(0, data, size)) == 0 &&
                    buf_append(&sealed, data, size) == 0);
         backup_marks_parse((const char *)data, size, &marks);
         if (backup_parse((const char *)sealed.data, sealed.len, &first) < 0)
                 return 0;
-        FUZZ_CHECK(backup_format(&first, &formatted) == 0);
+        FUZZ_CHECK(content_index_build(&index, first.znodes) == 0 &&
+                   backup_format(&first, &index.members, &formatted) == 0);
         FUZZ_CHECK(backup_parse((const char *)formatted.data, formatted.len, &second) == 0);
         FUZZ_CHECK(backup_content_digest(&first) == backup_content_digest(&second));
         FUZZ_CHECK(!backup_why_foreign(
@@ -28,7 +32,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         FUZZ_CHECK(first.lineage.head.number == second.lineage.head.number);
         FUZZ_CHECK(lineage_merge(&second.lineage, &first.lineage) == 0 &&
                    lineage_extend(&second.lineage, "w") == 0);
-        FUZZ_CHECK(leftover_note_retired(&second, 1, empty) == 0);
+        FUZZ_CHECK(content_compare(deletions, second.znodes, empty) == 0 &&
+                   leftover_note_retired(&second, 1, deletions) == 0);
+        FUZZ_CHECK(content_apply(&index, second.znodes, deletions) == 0 && index.members.len == 0 &&
+                   json_object_update(second.znodes, first.znodes) == 0);
         replica.is_leftover =
                 leftover_is_proven(&(struct replica_directory){1, "t", 2, {{0}}}, &second, empty);
         (void)backup_judge(&first, 0, &marks);

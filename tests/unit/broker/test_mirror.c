@@ -384,10 +384,14 @@ static void an_invalid_value_is_unknown_only_where_it_matters(void **state)
 
 static int host_in_the_rebuild(const char *path)
 {
-        if (strcmp(path, "/config/topics/other0") == 0) {
+        static int n_others;
+
+        if (!strstr(path, "/other"))
+                return 0;
+        if (++n_others == 1) {
                 write_layer(LAYER_TOPIC);
                 subscription_add(f.subscription, &f.topic, 1, on_ready, NULL);
-        } else if (strcmp(path, "/config/topics/other100") == 0) {
+        } else if (n_others == ZK_READ_BATCH * 3 / 2) {
                 fake_run(f.loop);
                 assert_int_equal(f.n_ready, 1);
         }
@@ -415,17 +419,68 @@ static void a_new_topic_overtakes_a_rebuild_and_a_change_causes_none(void **stat
         finish();
 }
 
+struct copy {
+        json_t *znodes;
+        struct content_index index;
+        uint64_t clock;
+};
+
+static void copy_done(struct copy *copy)
+{
+        json_decref(copy->znodes);
+        content_index_done(&copy->index);
+}
+
+/* Returns the number of changes, and checks them against a comparison of everything. */
+static size_t update_copy(struct copy *copy)
+{
+        const struct mirror_core *c = mirror_lock(f.mirror);
+        json_auto_t *changes = json_object(), *all = json_object();
+
+        if (!copy->znodes)
+                assert_int_equal(content_index_build(&copy->index, copy->znodes = json_object()), 0);
+        assert_int_equal(backup_read_changes(c, copy->clock, copy->znodes, &copy->index, changes), 0);
+        assert_int_equal(backup_read_changes(c, 0, copy->znodes, &copy->index, all), 0);
+        copy->clock = c->clock;
+        mirror_unlock(f.mirror);
+        assert_true(json_equal(changes, all));
+        assert_int_equal(content_apply(&copy->index, copy->znodes, changes), 0);
+        return json_object_size(changes);
+}
+
+static void a_backup_gets_every_change_however_many_there_are(void **)
+{
+        cleanup_with(copy_done) struct copy copy = {0};
+        static const size_t counts[] = {1, 40, MIRROR_JOURNAL + 1};
+        char path[64];
+
+        start(NULL);
+        assert_int_equal(sync_all(false), 0);
+        (void)update_copy(&copy);
+        for (size_t step = 0; step < 2 * ARRAY_SIZE(counts); step++) {
+                for (size_t i = 0; i < counts[step / 2]; i++) {
+                        (void)snprintf(path, sizeof(path), "/kafka-acl/Topic/%zu", i);
+                        if (step % 2)
+                                fake_erase(path);
+                        else
+                                fake_put(path, "{}");
+                }
+                assert_int_equal(sync_all(false), 0);
+                assert_int_equal(update_copy(&copy), counts[step / 2]);
+        }
+        finish();
+}
+
 static void a_denied_folder_is_not_empty_for_the_acls_or_the_backup(void **state)
 {
         static const char *const denied[] = {"/kafka-acl/Topic/t", "/kafka-acl/Topic", "/kafka-acl"};
-        struct mirror_copy copy = {0};
+        cleanup_with(copy_done) struct copy copy = {0};
         size_t n_others;
 
         (void)state;
         start(NULL);
         assert_int_equal(sync_all(false), 0);
-        assert_int_equal(backup_update_copy(mirror_lock(f.mirror), &copy), 0);
-        mirror_unlock(f.mirror);
+        (void)update_copy(&copy);
         n_others = json_object_size(copy.znodes);
         fake_put(denied[0], "{\"version\":1,\"acls\":[]}");
         for (size_t i = 0; i < ARRAY_SIZE(denied); i++) {
@@ -436,13 +491,12 @@ static void a_denied_folder_is_not_empty_for_the_acls_or_the_backup(void **state
                 assert_int_equal(sync_all(false), 0);
                 c = mirror_lock(f.mirror);
                 assert_int_equal(acls_update(c, 0, &acls), -EPERM);
-                assert_int_equal(backup_update_copy(c, &copy), 0);
                 mirror_unlock(f.mirror);
+                (void)update_copy(&copy);
                 assert_true(json_is_null(json_object_get(copy.znodes, denied[i])));
                 assert_int_equal(json_object_size(copy.znodes), n_others + 1);
                 fake_deny(denied[i], false);
         }
-        json_decref(copy.znodes);
         finish();
 }
 
@@ -458,6 +512,7 @@ int main(void)
                 cmocka_unit_test(a_deleted_topic_and_deleted_throttles_are_not_missing),
                 cmocka_unit_test(an_invalid_value_is_unknown_only_where_it_matters),
                 cmocka_unit_test(a_new_topic_overtakes_a_rebuild_and_a_change_causes_none),
+                cmocka_unit_test(a_backup_gets_every_change_however_many_there_are),
                 cmocka_unit_test(a_denied_folder_is_not_empty_for_the_acls_or_the_backup),
         };
 

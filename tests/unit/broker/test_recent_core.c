@@ -36,11 +36,13 @@ static void record(const char *path, const char *data)
 {
         struct backup read = {.znodes = json_copy(recorded.znodes),
                               .deleting = json_copy(recorded.deleting) ?: json_object()};
+        json_auto_t *changes = json_object();
         json_t *tree = path[0] == '/' ? read.znodes : read.deleting;
 
         assert_int_equal(
                 data ? json_object_set_new(tree, path, json_string(data)) : json_object_del(tree, path), 0);
-        assert_int_equal(recent_update(&marks, &recorded, &read), 0);
+        assert_int_equal(content_compare(changes, recorded.znodes, read.znodes), 0);
+        assert_int_equal(recent_update(&marks, &recorded, changes, read.deleting), 0);
         assert_int_equal(lineage_record(&marks.lineage, "w", backup_content_digest(&read)), 0);
         backup_done(&recorded);
         recorded = read;
@@ -55,7 +57,7 @@ static void assert_differences(const struct backup *b, const char *expected)
 {
         cleanup_with(buf_donep) struct buf found = {0};
 
-        assert_true(recent_explains(&marks, b));
+        assert_true(recent_explains(&marks, b, backup_content_digest(b)));
         recent_each_difference(&marks, b, collect, &found);
         assert_string_equal(buf_cstr(&found), expected);
 }
@@ -85,7 +87,7 @@ static void missing_entries_explain_nothing(void **state)
         record("/config/topics/a", "2");
         json_decref(TAKE_PTR(marks.recent));
         record("/config/topics/b", "2");
-        assert_false(recent_explains(&marks, &lagging));
+        assert_false(recent_explains(&marks, &lagging, backup_content_digest(&lagging)));
         assert_differences(&recorded, "");
 }
 
@@ -102,7 +104,47 @@ static void the_oldest_entries_are_dropped(void **state)
         text = json_dumps(marks.recent, JSON_COMPACT);
         assert_in_range(strlen(text), RECENT_MAX_BYTES * 9 / 10, RECENT_MAX_BYTES + 2);
         assert_non_null(json_object_get(marks.recent, path));
-        assert_false(recent_explains(&marks, &lagging));
+        assert_false(recent_explains(&marks, &lagging, backup_content_digest(&lagging)));
+}
+
+/* With texts that resemble the members around them, and with more changes than are searched for. */
+static void a_changed_backup_equals_one_that_is_built_anew(void **)
+{
+        static const char *const texts[] = {"1", "1,", "\",\"/brokers/topics/1\":\"1\"",
+                                            "{\"adding_replicas\":{\"0\":[1]}}", NULL};
+        cleanup_with(content_index_done) struct content_index ix = {0}, fresh = {0};
+        unsigned seed = 1;
+
+        assert_int_equal(content_index_build(&ix, recorded.znodes), 0);
+        for (int round = 0; round < 200; round++) {
+                cleanup_with(backup_done) struct backup parsed = {0};
+                cleanup_with(buf_donep) struct buf text = {0};
+                json_auto_t *changes = json_object(), *wanted = json_copy(recorded.znodes);
+
+                for (int i = round % 10 ? 3 : 150; i > 0; i--) {
+                        const size_t choice = (size_t)rand_r(&seed) % (ARRAY_SIZE(texts) + 1);
+                        char path[40];
+
+                        (void)snprintf(path, sizeof(path), "/brokers/topics/%d%s", rand_r(&seed) % 50,
+                                       i % 2 ? "," : "");
+                        if (choice == ARRAY_SIZE(texts))
+                                (void)json_object_del(wanted, path);
+                        else
+                                json_object_set_new(wanted, path, json_string(texts[choice]) ?: json_null());
+                }
+                assert_int_equal(content_compare(changes, recorded.znodes, wanted), 0);
+                assert_int_equal(content_digest_after(&ix, recorded.znodes, changes), backup_digest(wanted));
+                assert_int_equal(content_apply(&ix, recorded.znodes, changes)
+                                         ?: content_index_build(&fresh, wanted),
+                                 0);
+                assert_true(ix.digest == fresh.digest && ix.n_unreadable == fresh.n_unreadable &&
+                            json_equal(ix.reassigning, fresh.reassigning));
+                assert_int_equal(backup_format(&recorded, &ix.members, &text)
+                                         ?: backup_parse((char *)text.data, text.len, &parsed),
+                                 0);
+                assert_true(json_equal(parsed.znodes, wanted) && json_equal(recorded.znodes, wanted));
+                assert_int_equal(ix.members.len, fresh.members.len);
+        }
 }
 
 static void notifications_are_counted_although_some_were_deleted(void **state)
@@ -157,6 +199,7 @@ int main(void)
                 TEST(a_change_that_was_undone_is_no_difference),
                 TEST(missing_entries_explain_nothing),
                 TEST(the_oldest_entries_are_dropped),
+                TEST(a_changed_backup_equals_one_that_is_built_anew),
                 TEST(notifications_are_counted_although_some_were_deleted),
                 TEST(a_notification_names_its_znode),
         };

@@ -287,6 +287,7 @@ static void a_directory_is_a_leftover_only_if_it_was_once_assigned(void **state)
                                                                            "{\"version\":3,\"topic_id\":\"" ID
                                                                            "\",\"partitions\":{\"0\":[1]}}")};
         json_auto_t *deleted = json_object(), *unreadable = json_pack("{s:n}", TOPIC);
+        json_auto_t *deletion = json_pack("{s:b}", TOPIC, 0);
         const struct replica_directory old = {1, "t", 0, {{1}}}, successor = {1, "t", 0, {{2}}};
 
         (void)state;
@@ -295,7 +296,7 @@ static void a_directory_is_a_leftover_only_if_it_was_once_assigned(void **state)
         assert_true(leftover_is_proven(&old, &own, deleted));
         assert_false(leftover_is_proven(&successor, &own, deleted));
 
-        assert_int_equal(leftover_note_retired(&own, 1, deleted), 0);
+        assert_int_equal(leftover_note_retired(&own, 1, deletion), 0);
         (void)json_object_clear(own.znodes);
         assert_true(leftover_is_proven(&old, &own, deleted));
         assert_false(leftover_is_proven(&successor, &own, deleted));
