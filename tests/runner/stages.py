@@ -71,7 +71,7 @@ REAL_KUBERNETES = (
     "test_real", "test_real_comparison", "test_real_drain", "test_real_gate", "test_real_gate_release",
     "test_real_helm", "test_real_kafka", "test_real_recovery", "test_real_restricted", "test_roll",
     "test_real_gate_records", "test_real_operations", "test_real_second_day", "test_real_secured", "test_real_upgrades",
-    "test_real_placement", "test_real_year",
+    "test_real_placement", "test_real_year", "test_real_zookeeper",
     "test_real_dev_image",
 )
 
