@@ -1,4 +1,4 @@
-# Three brokers and ZooKeeper in one container, for development. See docs/operating/install.md.
+# Three brokers and ZooKeeper in one container, for development. See docs/operating/container.md.
 services:
   kafka:
     image: localhost/stepdown-dev

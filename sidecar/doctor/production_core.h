@@ -1,4 +1,4 @@
-/* Judges the items of docs/operating/production.md that a Stepdown cluster's admin API shows. A stop is
+/* Judges the items of docs/operating/checklist.md that a Stepdown cluster's admin API shows. A stop is
  * protected without them, so none of these checks fails, and one that is in order adds nothing. Pure. */
 #pragma once
 

@@ -10,7 +10,7 @@ import yaml
 import cluster as c
 from rigs.dev_case import DevCase
 
-PAGE = (c.ROOT / "docs/operating/install.md").read_text()
+PAGE = (c.ROOT / "docs/operating/container.md").read_text()
 PROLOGUE = """
     mkdir -p marker/stepdown
     touch marker/stepdown/dev-image

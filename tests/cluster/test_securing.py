@@ -1,4 +1,4 @@
-"""The procedures of docs/operating/security.md, under load."""
+"""The procedures of docs/operating/hosts-by-hand.md, under load."""
 
 import os
 import signal

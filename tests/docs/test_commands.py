@@ -92,7 +92,7 @@ class LocalCluster(unittest.TestCase):
         self.shell("stepdown topics create orders --replica-assignment-list 1:2:3,2:3:1,3:1:2,1:3:2")
 
     def test_scaling_commands_add_and_retire_a_broker(self):
-        add, factor, remove, _kubernetes = blocks(pages()["docs/operating/scaling.md"], "sh")
+        add, factor, remove = (b for b in blocks(pages()["docs/operating/scaling.md"], "sh") if "kubectl" not in b)
         self.assertIn("The rebalance is complete", self.shell(add))
         self.assertIn("reassigned 0 partition(s)", self.shell(factor))
         self.assertRegex(self.shell("stepdown topics list orders"), r"replicas: [\d,]*4")

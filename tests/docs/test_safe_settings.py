@@ -18,7 +18,7 @@ def load(name):
 
 class SafeSettings(unittest.TestCase):
     def assert_recommended(self, broker, sidecar=()):
-        page = sources()["docs/operating/production.md"]
+        page = sources()["docs/operating/checklist.md"]
         recommended = yaml.safe_load("\n".join(re.findall(r"`([a-z.]+: \w+)`", page)))
         self.assertEqual({key: broker.get(key) for key in TOPICS}, {key: recommended[key] for key in TOPICS})
         self.assertEqual({*broker, *sidecar} & set(DEFAULTED), set())
@@ -32,7 +32,7 @@ class SafeSettings(unittest.TestCase):
             for page in ("stepdown-broker", "stepdown-sidecar")))
 
     def test_the_installation_guide(self):
-        files = re.findall(r"(?s)cat >/\S+ <<END\n(.*?)END", sources()["docs/operating/production.md"])
+        files = re.findall(r"(?s)cat >/\S+ <<END\n(.*?)END", sources()["docs/operating/hosts-by-hand.md"])
         self.assert_recommended(*map(yaml.safe_load, files))
 
     def test_the_playbook(self):

@@ -52,7 +52,7 @@ class Roll(ClusterCase):
             self.api.call("PUT", f"{PODS}/{name}/status", pod)  # the next call retries after a conflict
 
     def apply(self):
-        """The StatefulSet, its budget, and a user who may do what docs/operating/kubernetes-upgrades.md says `stepdown roll` needs."""
+        """The StatefulSet, its budget, and a user who may do what docs/reference/chart.md says `stepdown roll` needs."""
         core, apps = f"/api/v1/namespaces/{NAMESPACE}", f"/apis/apps/v1/namespaces/{NAMESPACE}"
         rbac = f"/apis/rbac.authorization.k8s.io/v1/namespaces/{NAMESPACE}"
         self.must("POST", "/api/v1/namespaces", {"metadata": {"name": NAMESPACE}})

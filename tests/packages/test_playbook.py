@@ -1,4 +1,4 @@
-"""The procedures of docs/operating/production.md and security.md, run by real Ansible against hosts with systemd."""
+"""The procedures of docs/operating/production.md and hosts-changes.md, run by real Ansible on hosts with systemd."""
 
 import json
 import os

@@ -120,7 +120,7 @@ COVERAGE = {
     "tests/applications/*": ["applications"],
     "tests/kafka/comparison/*": ["comparison"],
     "sidecar/cli/dev/* sidecar/cli/*/local_* tests/support/rigs/dev_case.py": cluster("dev dev_container"),
-    "docs/operating/install.md manifests/compose/*": cluster("dev_container"),
+    "docs/operating/container.md manifests/compose/*": cluster("dev_container"),
     "broker/base/config_environment* broker/config/variables* broker/server/own_address*": cluster("environment"),
     "sidecar/cli/recover/* broker/backup/*":
         unit("cli/recover_core cli/source_core fuzz/backup") + cluster("recover_metadata reused_disk"),

@@ -9,7 +9,7 @@ default.replication.factor: 3
 min.insync.replicas: 2
 # A mistyped name is an error instead of a new topic.
 auto.create.topics.enable: false
-# For production, also set these; see docs/operating/production.md.
+# For production, also set these; see docs/operating/checklist.md.
 # broker.rack: zone-1
 # memory.limit.bytes: 2147483648
 # admin.token.file: /etc/stepdown/admin.token

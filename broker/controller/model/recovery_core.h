@@ -2,7 +2,7 @@
  *
  * The eligible replicas are the ISR plus the replicas that left it while it stayed below min.insync.replicas
  * (KIP-966). The high watermark cannot advance then, so each of them has received every committed record.
- * Whether it still has them is what its log report tells. docs/operating/recovery.md describes the rules. */
+ * Whether it still has them is what its log report tells. docs/reference/elections.md has the rules. */
 #pragma once
 
 #include "controller/model/election_core.h"

@@ -1,4 +1,4 @@
-# Adds the sidecar to an existing Apache Kafka StatefulSet; see docs/operating/kubernetes-gate.md.
+# Adds the sidecar to an existing Apache Kafka StatefulSet; see docs/reference/gate-setups.md.
 # Needs Kubernetes 1.29.
 # Label the StatefulSet and its headless Service with stepdown/kafka=true.
 apiVersion: kustomize.config.k8s.io/v1alpha1

@@ -164,7 +164,7 @@ static int change(struct cluster *c, const char *user, bool deletes, int only, s
                 (void)fputs(
                         "stepdown users: warning: the Helm chart manages this user, so the next pod that "
                         "starts undoes this change. Change the Secret instead; see \"Change a Secret\" in "
-                        "docs/operating/kubernetes-upgrades.md.\n",
+                        "docs/operating/kubernetes-maintenance.md.\n",
                         stderr);
         if (r == 0 && c->o->json)
                 json_out_print(

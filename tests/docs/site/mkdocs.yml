@@ -30,15 +30,23 @@ nav:
   - Protect Apache Kafka:
       - On hosts: operating/kafka.md
       - On Kubernetes: operating/kubernetes-gate.md
+      - With Ansible: operating/kafka-ansible.md
       - Upgrade or reconfigure Kafka: operating/kafka-upgrades.md
       - operating/client-settings.md
   - Run the Stepdown broker:
       - On hosts: operating/production.md
       - On Kubernetes: operating/kubernetes.md
+      - operating/checklist.md
+      - operating/hosts-changes.md
       - operating/kubernetes-upgrades.md
+      - operating/kubernetes-maintenance.md
       - operating/zookeeper.md
       - operating/security.md
+      - operating/oauth.md
+      - operating/quotas.md
       - operating/clients.md
+      - operating/container.md
+      - operating/hosts-by-hand.md
       - operating/migration.md
   - Operate:
       - operating/restart.md
@@ -62,6 +70,11 @@ nav:
       - reference/admin-api.md
       - reference/causes.md
       - Beside Apache Kafka: reference/kafka-sidecar.md
+      - reference/gate-setups.md
+      - reference/chart.md
+      - reference/elections.md
+      - reference/forwarding.md
+      - reference/security-rules.md
       - reference/configuration.md
       - reference/limits.md
       - compatibility.md
