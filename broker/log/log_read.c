@@ -90,23 +90,22 @@ static int copy(struct segment *s, int64_t position, int64_t offset, size_t want
 static int lend(struct segment *s, int64_t offset, int64_t position, size_t want, int64_t next,
                 struct reading *rd)
 {
-        struct segment_cut end;
+        int64_t end = position + (int64_t)want;
         struct batch_meta b;
-        int r = segment_floor_end(s, position, position + (int64_t)want, &end);
+        int r;
 
-        /* A reader that is far behind need not touch the end of the log. */
-        if (r == 0 && rd->bound < MIN(next, end.next_offset)) {
+        if (rd->bound < next) {
                 r = segment_locate(s, rd->bound, &b);
-                if (r == 0 && b.position < end.position) {
-                        end.position = b.position;
-                        segment_note_next(s, b.base_offset, b.position);
-                }
-                r = r == -ENXIO ? 0 : r;
+                if (r < 0 && r != -ENXIO)
+                        return r;
+                if (r == 0)
+                        end = MIN(end, b.position);
         }
-        if (r == 0 && end.position <= position)
+        r = segment_floor_end(s, position, end, &end);
+        if (r == 0 && end <= position)
                 r = -EBADMSG; /* offsets are not in order */
         if (r == 0)
-                r = segment_lend(s, offset, position, (size_t)(end.position - position), rd->loan);
+                r = segment_lend(s, offset, position, (size_t)(end - position), rd->loan);
         if (r == 0)
                 rd->n = rd->loan->len;
         return r;

@@ -137,13 +137,9 @@ int64_t segment_known_position(struct segment *s, int64_t offset);
 /* A reader stopped at @position, and will ask for @offset next. */
 void segment_note_next(struct segment *s, int64_t offset, int64_t position);
 void segment_forget_hints(struct segment *s); /* under the lock */
-struct segment_cut {
-        int64_t position;
-        int64_t next_offset; /* of the batch that begins there; INT64_MAX: not known */
-};
 /* Where the last batch ends that ends at @limit or before; @from: a batch before it, where the search begins
  * at the latest. Whoever reads up to there goes on without a search. -EBADMSG: the log is damaged. */
-int segment_floor_end(struct segment *s, int64_t from, int64_t limit, struct segment_cut *ret) must_check;
+int segment_floor_end(struct segment *s, int64_t from, int64_t limit, int64_t *ret) must_check;
 
 /* Batches that are sent from the file. */
 struct segment_loan {

@@ -57,7 +57,7 @@ void segment_note_next(struct segment *s, int64_t offset, int64_t position)
 /* --- where to stop --- */
 
 /* Batches from the one at @from on that end at @limit or before. */
-static int walk_to(struct segment *s, int64_t from, int64_t limit, struct segment_cut *ret)
+static int walk_to(struct segment *s, int64_t from, int64_t limit, int64_t *ret)
 {
         uint8_t window[SEGMENT_WINDOW];
         int64_t end = from;
@@ -74,18 +74,18 @@ static int walk_to(struct segment *s, int64_t from, int64_t limit, struct segmen
                 segment_note_next(s, b.base_offset, b.position);
         if (r < 0 && r != -ENODATA)
                 return r;
-        *ret = (struct segment_cut){end, r > 0 ? b.base_offset : INT64_MAX};
+        *ret = end;
         return 0;
 }
 
-int segment_floor_end(struct segment *s, int64_t from, int64_t limit, struct segment_cut *ret)
+int segment_floor_end(struct segment *s, int64_t from, int64_t limit, int64_t *ret)
 {
         int32_t position = 0;
         char path[PATH_MAX];
         int r;
 
         if (limit >= atomic_load_explicit(&s->size, memory_order_acquire)) {
-                *ret = (struct segment_cut){limit, INT64_MAX}; /* which is where an append has ended */
+                *ret = limit; /* which is where an append has ended */
                 return 0;
         }
         r = segment_lock_offsets(s, INT64_MAX, limit);
