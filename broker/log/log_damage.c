@@ -320,16 +320,18 @@ static bool epoch_is_wrong(const struct epoch_cache *stored, const struct batch_
  * The replica would then continue from a wrong offset or epoch, and silently differ from its leader. */
 int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *stored, bool clean)
 {
-        struct segment *s = log_active(l);
+        const int64_t offset = atomic_load(&l->end_offset) - 1;
+        struct segment *s = l->segments.items[segment_list_floor(&l->segments, offset)];
+        const bool is_active = s == log_active(l); /* else the next segment's name confirms its offsets */
         struct batch_meta last;
         int64_t expected = 0;
 
-        if (s->size == 0 || segment_locate(s, atomic_load(&l->end_offset) - 1, &last) < 0 ||
+        if (s->size == 0 || segment_locate(s, offset, &last) < 0 ||
             segment_end_before(s, last.position, last.base_offset, &expected) < 0)
                 return 0;
-        bool is_wrong = offset_is_wrong(l, &last, expected, clean) || epoch_is_wrong(stored, &last);
+        bool is_wrong = (is_active && offset_is_wrong(l, &last, expected, clean)) || epoch_is_wrong(stored, &last);
 
-        if (!is_wrong && !offset_is_suspect(l, &last, expected))
+        if (!is_wrong && !(is_active && offset_is_suspect(l, &last, expected)))
                 return 0;
         if (expected < l->synced_end)
                 log_save_cut(s, last.position, expected);

@@ -51,8 +51,10 @@ static void verify_log(struct managed_log *l, json_t *entry)
                 find_holes(l, false);
                 return;
         }
-        if (end == saved_end && bytes == saved_bytes) {
-                l->continuity = (struct log_continuity){.epochs = epochs, .damaged = damaged};
+        /* A segment that had only deleted records may or may not have been there at the shutdown. */
+        if (end == saved_end && (bytes == saved_bytes || l->found_bytes == saved_bytes)) {
+                if (!l->start_is_doubtful)
+                        l->continuity = (struct log_continuity){.epochs = epochs, .damaged = damaged};
                 return;
         }
         shrank = end <= saved_end && bytes < saved_bytes;

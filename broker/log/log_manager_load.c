@@ -178,7 +178,7 @@ struct loading {
 /* A checkpoint may have no checksum, and followers obey a log start offset that is too high. Whatever
  * advances that offset first rewrites the epoch checkpoint to begin there, so only what both files say
  * counts. After a power failure during one deletion, that is still the offset of the previous one. */
-static int64_t credible_start(const struct managed_log *l, int64_t offset)
+static int64_t credible_start(struct managed_log *l, int64_t offset)
 {
         const struct epoch_cache *epochs = &l->log->epochs;
 
@@ -192,6 +192,7 @@ static int64_t credible_start(const struct managed_log *l, int64_t offset)
         slog_warning("log-start-ignored",
                      "log-start-offset-checkpoint contradicts the log; deleted records may reappear",
                      SL_STR("dir", partition_log_dir(l->log)), SL_INT("offset", offset));
+        l->start_is_doubtful = true;
         return l->log->stored_epochs_start;
 }
 
@@ -208,6 +209,7 @@ static int load_one(const struct log_manager *m, struct managed_log *l)
         if (r < 0)
                 return r;
         managed_log_attach(l);
+        l->found_bytes = partition_log_size_bytes(l->log);
         if (saved && saved->at[CHECKPOINT_START] > 0)
                 r = partition_log_restore_start(l->log, credible_start(l, saved->at[CHECKPOINT_START]));
         if (r < 0)
@@ -215,7 +217,8 @@ static int load_one(const struct log_manager *m, struct managed_log *l)
         atomic_store(&l->log->stored_start, partition_log_start_offset(l->log));
         l->hw = saved ? MIN(saved->at[CHECKPOINT_HW], partition_log_end_offset(l->log)) : 0; /* KAFKA-539 */
         l->log->committed_end = saved ? saved->at[CHECKPOINT_HW] : 0;
-        l->continuity.damaged = l->log->committed_end > partition_log_trusted_end(l->log);
+        /* The epoch checkpoint may be the wrong one, so a replica that knows its start should lead. */
+        l->continuity.damaged = l->start_is_doubtful || l->log->committed_end > partition_log_trusted_end(l->log);
         return log_load_purge(l->log, l->hw);
 }
 

@@ -349,6 +349,22 @@ static void recovery_keeps_no_batch_with_a_flipped_offset_or_epoch(void **state)
                 }
 }
 
+/* Recovery cuts the next segment at its first batch, which has the lower epoch. */
+static void recovery_keeps_no_raised_epoch_at_the_end_of_a_segment(void **state)
+{
+        struct batch_meta b;
+        struct pair p;
+
+        pair_open(&p, state, false);
+        assert_int_equal(segment_locate(p.log->segments.items[1], p.bases[2] - 1, &b), 0);
+        stop(&p, CRASHED);
+        flip(file_of(&p, 1, ".log"), (b.position + 15) * 8 + 6);
+        p.log = open_log(p.dir, &p.config, 0, false);
+        assert_int_equal(partition_log_end_offset(p.log), b.base_offset);
+        assert_int_equal(epoch_cache_latest(&p.log->epochs), b.leader_epoch);
+        pair_close(&p);
+}
+
 /* In a compacted log, a raised offset looks like a gap, until what follows the batch contradicts it. */
 static void recovery_trusts_no_batch_with_a_raised_offset_in_a_compacted_log(void **state)
 {
@@ -798,6 +814,7 @@ int main(void)
                 TEST(a_flipped_bit_anywhere_in_a_batch_is_repaired),
                 TEST(a_flipped_timestamp_does_not_keep_the_active_segment_from_rolling),
                 TEST(recovery_keeps_no_batch_with_a_flipped_offset_or_epoch),
+                TEST(recovery_keeps_no_raised_epoch_at_the_end_of_a_segment),
                 TEST(recovery_trusts_no_batch_with_a_raised_offset_in_a_compacted_log),
                 TEST(a_batch_raised_to_the_offset_of_the_last_one_does_not_replace_it),
                 TEST(damage_is_remembered_across_restarts),

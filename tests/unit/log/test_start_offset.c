@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/slog.h"
 #include "log/log_manager.h"
@@ -83,6 +84,7 @@ static struct log_manager *open_manager(void **state)
         struct log_manager *m = NULL;
 
         o.defaults = small_config();
+        o.defaults.segment_bytes = 30000;
         assert_int_equal(log_manager_open(&o, "c", &m, NULL), 0);
         return m;
 }
@@ -111,6 +113,41 @@ static void the_start_is_remembered(void **state)
         assert_int_equal(partition_log_start_offset(get(m)), 9);
         assert_int_equal(check_readable(get(m), 1 << 20), 11);
         log_manager_free(m);
+}
+
+static enum log_integrity integrity_after_a_restart(void **state, struct log_manager *m, const char *epochs)
+{
+        enum log_integrity integrity;
+
+        log_manager_add_broker_epoch(m, 5);
+        assert_int_equal(log_manager_close_clean(m), 0);
+        if (epochs)
+                file_write(tmpdir_path(state, "d/t-0/leader-epoch-checkpoint"), epochs, strlen(epochs));
+        m = open_manager(state);
+        integrity = log_manager_integrity(m, "t", 0, 5);
+        log_manager_free(m);
+        return integrity;
+}
+
+static void a_rolled_segment_with_only_deleted_records_is_no_loss(void **state)
+{
+        struct log_manager *m = open_manager(state);
+        const struct made large = {.value_bytes = 20000};
+
+        append_many(get(m), 1, large, 1);
+        assert_int_equal(partition_log_advance_start(get(m), 1, 1), 0);
+        append_many(get(m), 1, large, 1);
+        assert_int_equal(count_files(tmpdir_path(state, "d/t-0"), ".log"), 2);
+        assert_int_equal(integrity_after_a_restart(state, m, NULL), LOG_INTACT);
+}
+
+static void a_log_whose_checkpoints_disagree_on_its_start_is_not_intact(void **state)
+{
+        struct log_manager *m = open_manager(state);
+
+        append_many(get(m), 8, (struct made){0}, 1);
+        assert_int_equal(partition_log_advance_start(get(m), 4, 8), 0);
+        assert_int_equal(integrity_after_a_restart(state, m, "0\n1\n1 0\n"), LOG_DAMAGED);
 }
 
 /* KAFKA: "LEO < log start": the offsets were given away before, so none of them may be given away again. */
@@ -206,6 +243,8 @@ int main(void)
                 T(everything_can_be_deleted_and_the_log_goes_on),
                 T(a_cut_through_the_batch_of_the_start_takes_the_start_along),
                 T(the_start_is_remembered),
+                T(a_rolled_segment_with_only_deleted_records_is_no_loss),
+                T(a_log_whose_checkpoints_disagree_on_its_start_is_not_intact),
                 T(a_log_that_lost_its_end_goes_on_at_its_start),
                 T(a_log_cut_before_its_start_does_not_go_back_to_it),
                 T(what_follows_deleted_records_of_later_epochs_is_recovered),
