@@ -110,7 +110,7 @@ static bool take_remembered(struct server *s, const struct settings_view *v)
             znode_config_decode((const char *)text.data, text.len, &s->remembered) < 0)
                 no_memory_exit("topic settings");
         /* Before the znode exists, another broker's file may have a longer retention than this one's. */
-        s->has_remembered |= v->remembered_znode_version >= 0 || s->remembered.n > 0;
+        s->has_remembered |= s->remembered.n > 0;
         is_known = s->has_remembered && v->remembered.error == 0;
         group_coordinator_set_retention(s->groups, is_known ? remembered_number(s->config, &s->remembered,
                                                                                 "offsets.retention.minutes")

@@ -13,7 +13,7 @@
 #define RETRY_MS       500
 #define QUIET_ATTEMPTS 10
 
-/* An attempt reads the znode, asks the other brokers if it is missing, and writes it. Any failure ends it. */
+/* An attempt reads the znode, asks the other brokers if it is missing or empty, and writes it. Any failure ends it. */
 struct remembering {
         struct server *server;
         struct loop_timer *timer;
@@ -232,7 +232,7 @@ static void on_read(void *userdata)
         m->values = v.remembered.config;
         v.remembered.config = (struct znode_config){0};
         m->version = v.remembered_znode_version;
-        if (m->version >= 0 || m->values.n > 0)
+        if (m->values.n > 0)
                 write_values(m);
         else if (zk_get(s->zk, s->control_loop, ZNODE_TOPICS, NULL, on_topics, m) < 0)
                 fail(m, "reading " ZNODE_TOPICS, -ENOMEM);

@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import re
 import time
 import unittest
 
@@ -243,6 +244,28 @@ class Omissions(DefaultsCase):
         self.assertIsNone(self.remembered())
         self.cluster[2].start()
         c.wait_for("it has the other broker's value", lambda: self.retention(one) == "-1")
+
+
+class SecondUpgrade(DefaultsCase):
+    brokers = 2
+
+    def test_the_changelogs_step_before_it_leaves_no_outdated_value(self):
+        """It stands for a time on release 0.8, during which the files have lost a short retention."""
+        one, two = self.cluster.brokers
+        for broker in (one, two):
+            self.restart(broker, {"log.retention.hours": 24})
+        self.create("ledger")
+        for broker in (one, two):
+            broker.stop()
+            reconfigure(broker, {"log.retention.hours": None})
+        step = re.search(rf"(?m)^set {REMEMBERED} (.*)", (c.ROOT / "CHANGELOG.md").read_text())[1]
+        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+            zk.set(REMEMBERED, step.encode())
+        one.start()
+        c.wait_for("it waits", lambda: "waiting for the brokers that are offline" in one.log)
+        two.start()
+        c.wait_for("it remembers again", self.remembered)
+        self.assertEqual(self.described("log.retention.ms", "--broker", 1), "604800000")
 
 
 class Patience(DefaultsCase):
