@@ -134,7 +134,6 @@ sidecar_lib = static_library('sidecar', files(
         'kube/peers_core.c',
         'kube/pod_core.c',
         'kube/pod_exit_core.c',
-        'kube/renewal.c',
         'kube/scale_core.c',
         'kube/scale_gate.c',
         'kube/slot_watch.c',

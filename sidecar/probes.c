@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "http/http_server.h"
-#include "kube/renewal.h"
+#include "http/renewal.h"
 #include "monitor/monitor.h"
 
 #define READY_MS 800  /* a probe's own limit is one second by default */
@@ -169,12 +169,6 @@ static struct http_files files_of(const struct sidecar_config *c)
                                    .token = has_own ? c->gate_token_file : c->admin_token_file};
 }
 
-/* What the sidecar needs credentials to read, it must not pass on to a client without any. */
-static bool is_closed(const struct sidecar_config *c)
-{
-        return c->admin_token_file[0] || c->admin_cert_file[0] || c->client_properties[0];
-}
-
 int probes_check(const struct sidecar_config *config, char **ret_error)
 {
         struct http_files files = files_of(config);
@@ -193,7 +187,7 @@ int probes_new(struct loop *loop, const struct sidecar_config *config, struct dr
                 .routes = routes,
                 .n_routes = ARRAY_SIZE(routes),
                 .files = files_of(config),
-                .closed = is_closed(config),
+                .closed = sidecar_has_credentials(config),
         };
         struct driver_config driver = sidecar_config_driver(config);
         char host[256];

@@ -8,6 +8,8 @@
 #include "admin/http.h"
 #include "controller/controller.h"
 
+#define RENEWAL_MS 10000
+
 void admin_format_address(const char *host, uint16_t port, bool tls, char out[300])
 {
         (void)snprintf(out, 300, strchr(host, ':') ? "%s[%s]:%u" : "%s%s:%u", tls ? "https://" : "", host,
@@ -70,10 +72,42 @@ int admin_new(const struct admin_env *env, const struct admin_listener *at, stru
         if (!a)
                 return -ENOMEM;
         a->env = *env;
+        a->files = at->files;
+        renewal_begin(&a->renewal, &a->files);
         r = http_server_new(&o, &a->server, ret_error);
         if (r < 0)
                 return r;
         *ret = TAKE_PTR(a);
+        return 0;
+}
+
+static int on_renewal_timer(struct loop *, void *userdata)
+{
+        struct admin *a = userdata;
+
+        renewal_check(&a->renewal, &a->files, a->server);
+        return 0;
+}
+
+static int64_t read_expiry(void *server)
+{
+        return http_server_expiry_s(server);
+}
+
+int admin_watch_certificate(struct admin *a, struct loop *loop)
+{
+        int r = loop_add_timer(loop, on_renewal_timer, a, &a->renewal_timer);
+
+        if (r < 0)
+                return r;
+        loop_timer_arm(a->renewal_timer, RENEWAL_MS, RENEWAL_MS);
+        a->expiry = (struct metric){.type = METRIC_T_CALLBACK,
+                                    .name = "stepdown_tls_certificate_expiry_timestamp_seconds",
+                                    .help = "When the listener's certificate chain expires",
+                                    .labels = "listener=\"admin.listener\"",
+                                    .read = read_expiry,
+                                    .userdata = a->server};
+        metrics_register(&a->expiry);
         return 0;
 }
 
@@ -91,6 +125,9 @@ struct admin *admin_free(struct admin *a)
 {
         if (!a)
                 return NULL;
+        if (a->renewal_timer)
+                metrics_unregister(&a->expiry);
+        (void)loop_timer_remove(a->renewal_timer);
         (void)http_server_free(a->server);
         free(a);
         return NULL;

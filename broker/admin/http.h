@@ -3,11 +3,16 @@
 
 #include "admin/admin.h"
 #include "stop/host_stop_core.h"
-#include "http/http_server.h"
+#include "base/metrics.h"
+#include "http/renewal.h"
 
 struct admin {
         struct admin_env env;
         struct http_server *server;
+        struct http_files files;
+        struct renewal renewal;
+        struct loop_timer *renewal_timer; /* NULL without TLS */
+        struct metric expiry;
         int n_large; /* requests for what grows with the cluster, under way; HTTP thread */
 };
 

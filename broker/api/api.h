@@ -88,6 +88,8 @@ struct api_env {
                                bool (*is_refused)(const void *response),
                                void (*fn)(const void *response, void *fn_userdata), void *fn_userdata,
                                void *userdata);
+        /* Whether ZooKeeper has confirmed the broker's session recently. [any thread] */
+        bool (*has_lease)(void *userdata);
         /* A producer id nobody else has or will have. @fn: exactly once, any thread; r < 0: try later. */
         void (*new_producer_id)(void (*fn)(int r, int64_t id, void *fn_userdata), void *fn_userdata,
                                 void *userdata);

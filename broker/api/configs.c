@@ -156,7 +156,7 @@ static void on_altered(const struct incremental_alter_configs_response *res, voi
         struct alter *x = userdata;
         const struct api_env *e = &x->r->api->env;
 
-        if (is_refused(res) && !forward_came_from_broker(x->r))
+        if (is_refused(res) && forward_is_permitted(x->r))
                 e->ask_controller(x->r->header.api_key, x->r->desc->serve_max, x->r->body,
                                   x->replace ? alter_is_refused : incremental_is_refused, on_asked, x,
                                   e->userdata);

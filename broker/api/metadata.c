@@ -6,6 +6,7 @@
 
 #include "api/guards.h"
 #include "api/remedy/remedy.h"
+#include "api/to_controller.h"
 #include "base/clock.h"
 #include "replica/metadata_cache.h"
 #include "wire/create_topics.h"
@@ -43,7 +44,7 @@ static void create_missing(struct api_request *r, struct metadata_response *res)
                                 .name = t->name, .num_partitions = -1, .replication_factor = -1};
         }
         pthread_mutex_unlock(&r->api->lock);
-        if (n == 0)
+        if (n == 0 || !forward_is_permitted(r))
                 return;
         wire_init(&create_topics_request_wire, &req);
         req.topics.items = topics;

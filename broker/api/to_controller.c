@@ -2,9 +2,13 @@
 
 #include "controller/controller.h"
 
-bool forward_came_from_broker(const struct api_request *r)
+bool forward_is_permitted(const struct api_request *r)
 {
-        return wire_str_equal(r->header.client_id, API_FORWARD_CLIENT_ID);
+        const struct api_env *e = &r->api->env;
+
+        /* The controller sees only this broker's login, and a broker that is cut off misses revocations. */
+        return !wire_str_equal(r->header.client_id, API_FORWARD_CLIENT_ID) &&
+               (!e->authorizes || e->has_lease(e->userdata));
 }
 
 static bool is_never_refused(const void *response)
@@ -24,7 +28,7 @@ bool forward_to_controller(struct api_request *r)
         const struct api_env *e = &r->api->env;
         struct controller_location where;
 
-        if (forward_came_from_broker(r) || controller_locate(e->controller, &where) < 0 ||
+        if (!forward_is_permitted(r) || controller_locate(e->controller, &where) < 0 ||
             where.id == e->broker_id)
                 return false;
         e->ask_controller(r->header.api_key, r->header.api_version, r->body, is_never_refused,

@@ -4,8 +4,8 @@
 #include "api/request.h"
 
 /* Sends an admin request on to the controller, at any time, and responds with whatever that says. false: this
- * broker is the controller or knows of none, or the request was forwarded to it. */
+ * broker is the controller or knows of none, or forward_is_permitted() is false. */
 bool forward_to_controller(struct api_request *r);
-/* A request is forwarded only once, or two brokers that take each other for the controller would never stop.
- */
-bool forward_came_from_broker(const struct api_request *r);
+/* Whether this broker may ask the controller in the client's place. A request is forwarded only once, or two
+ * brokers that take each other for the controller would never stop. */
+bool forward_is_permitted(const struct api_request *r);

@@ -15,6 +15,12 @@ struct scram_credential { /* in base64 */
         int32_t iterations;
 };
 
+/* With which a broker logs in to the others. */
+struct scram_account {
+        enum sasl_mechanism mechanism;
+        char user[JAAS_WORD_SIZE], password[JAAS_WORD_SIZE]; /* "": it uses no SCRAM */
+};
+
 size_t scram_key_bytes(enum sasl_mechanism m);
 int scram_salt_password(enum sasl_mechanism m, const char *password, struct wire_bytes salt,
                         int32_t iterations, uint8_t out[SCRAM_KEY_MAX_BYTES]) must_check;

@@ -4,7 +4,7 @@
 
 #include <stdatomic.h>
 
-#include "auth/security_settings.h"
+#include "auth/scram.h"
 
 /* One connection, after its SaslHandshake. */
 struct sasl_channel {
@@ -23,6 +23,8 @@ struct sasl_login {
         void (*free)(struct sasl_login *self);
 };
 
+/* Leaves *@ret unchanged unless @s logs in with SCRAM. */
+void sasl_find_scram_account(const struct security_settings *s, struct scram_account *ret);
 /* PLAIN and SCRAM. Copies what it needs. -EINVAL with a reason. */
 int sasl_password_new(const struct security_settings *s, struct sasl_login **ret, struct reason *why)
         must_check;

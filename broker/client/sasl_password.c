@@ -129,6 +129,17 @@ static bool find_credential(const char *direct, const char *jaas, const char *op
                               : jaas_option(jaas, "", option, out) > 0;
 }
 
+void sasl_find_scram_account(const struct security_settings *s, struct scram_account *ret)
+{
+        const int m = find_name(sasl_mechanism_names, wire_str(s->mechanism));
+        struct scram_account found = {.mechanism = m};
+
+        if (m >= 0 && (SASL_SCRAM_BITS & 1U << m) &&
+            find_credential(s->username, security_jaas(s, m), "username", found.user) &&
+            find_credential(s->password, security_jaas(s, m), "password", found.password))
+                *ret = found;
+}
+
 int sasl_password_new(const struct security_settings *s, struct sasl_login **ret, struct reason *why)
 {
         cleanup_with(freep) struct password_login *p = calloc(1, sizeof(*p));

@@ -59,8 +59,7 @@ static const struct config_row rows[] = {
                  "advertised.listeners if it has none."},
         {"admin.token.file", CONFIG_STRING, AT(admin_token_file), "",
          .help = "File with the bearer token that write requests need, and with an authorizer queries too; "
-                 "empty: no token. SIGHUP reloads it "
-                 "and the admin.tls.* files."},
+                 "empty: no token."},
         {"admin.tls.cert.file", CONFIG_STRING, AT(admin_tls_cert_file), "",
          .help = "PEM certificate chain of the admin listener; if set, the listener requires TLS."},
         {"admin.tls.key.file", CONFIG_STRING, AT(admin_tls_key_file), "",

@@ -90,6 +90,16 @@ int http_server_reload(struct http_server *s, char **ret_error)
         return 0;
 }
 
+int64_t http_server_expiry_s(struct http_server *s)
+{
+        int64_t expiry_s;
+
+        pthread_mutex_lock(&s->lock);
+        expiry_s = http_secrets_expiry_s(s->secrets);
+        pthread_mutex_unlock(&s->lock);
+        return expiry_s;
+}
+
 bool http_permits(struct exchange *x, enum http_access access)
 {
         const union MHD_ConnectionInfo *i =

@@ -248,6 +248,22 @@ struct http_secrets *http_secrets_free(struct http_secrets *s)
         return NULL;
 }
 
+int64_t http_secrets_expiry_s(const struct http_secrets *s)
+{
+        int64_t earliest = INT64_MAX;
+
+        for (unsigned i = 0; i < s->n_chain; i++) {
+                gnutls_x509_crt_t certificate;
+
+                /* Without memory the time is unknown, which must not look like a distant one. */
+                if (gnutls_pcert_export_x509((gnutls_pcert_st *)&s->chain[i], &certificate) < 0)
+                        return 0;
+                earliest = MIN(earliest, (int64_t)gnutls_x509_crt_get_expiration_time(certificate));
+                gnutls_x509_crt_deinit(certificate);
+        }
+        return earliest;
+}
+
 int http_secrets_present(const struct http_secrets *s, gnutls_session_t session, gnutls_pcert_st **ret_chain,
                          unsigned *ret_n, gnutls_privkey_t *ret_key)
 {

@@ -15,6 +15,7 @@ int http_secrets_load(const struct http_files *files, struct http_secrets **ret,
 struct http_secrets *http_secrets_free(struct http_secrets *s); /* wipes what is secret */
 DEFINE_FREEP(struct http_secrets, http_secrets_free)
 
+int64_t http_secrets_expiry_s(const struct http_secrets *s); /* the earliest of its chain, since 1970 */
 /* For GnuTLS' certificate callback; the pointers live as long as @s. */
 int http_secrets_present(const struct http_secrets *s, gnutls_session_t session, gnutls_pcert_st **ret_chain,
                          unsigned *ret_n, gnutls_privkey_t *ret_key);

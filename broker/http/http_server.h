@@ -109,6 +109,8 @@ uint16_t http_server_port(const struct http_server *s);
 /* Read the files anew: new connections see the new ones. On failure the old ones stay, and *ret_error says
  * why. TLS as such is not switched on or off. [any thread] */
 int http_server_reload(struct http_server *s, char **ret_error) must_check;
+/* When the certificate chain in use expires, in seconds since 1970. [any thread] */
+int64_t http_server_expiry_s(struct http_server *s);
 
 /* An argument of the query, decoded, or NULL; valid until the answer. On the server's thread. */
 const char *http_query(const struct http_request *r, const char *name);

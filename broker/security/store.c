@@ -304,8 +304,8 @@ static int answer(struct security_store *s, struct security_request *q, struct a
                 return quotas_alter(s->admin, (struct between_writes){keep_up, s}, q->body, scratch,
                                     q->response);
         default:
-                return users_alter(s->admin, (struct between_writes){keep_up, s}, q->body, scratch,
-                                   q->response);
+                return users_alter(s->admin, (struct between_writes){keep_up, s}, s->o.own_account, q->body,
+                                   scratch, q->response);
         }
 }
 
@@ -456,6 +456,9 @@ bool security_store_has_deleted(struct security_store *s, const char *user, enum
         char key[RECORD_PATH_SIZE];
         bool deleted;
 
+        /* It can be deleted only in ZooKeeper. Replication then lasts until the operator has undone that. */
+        if (m == s->o.own_account->mechanism && strcmp(user, s->o.own_account->user) == 0)
+                return false;
         pthread_rwlock_rdlock(&s->lock);
         deleted =
                 !users_find(s->users, wire_str(user), m, &credential) ||

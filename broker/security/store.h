@@ -12,6 +12,7 @@ struct security_store;
 
 struct security_options {
         bool authorizes, allow_if_no_acl, needs_users;
+        const struct scram_account *own_account; /* borrowed */
 };
 
 int security_store_new(struct zk *z, struct mirror *m, const struct security_options *o,

@@ -169,8 +169,20 @@ struct user_change {
         char credential[N_SASL_MECHANISMS][SCRAM_TEXT_SIZE]; /* "": delete it */
 };
 
-static int16_t plan(struct alter_user_scram_credentials_request_upsertion u, struct user_change *c,
-                    struct wire_str *ret_message)
+static bool locks_out(struct alter_user_scram_credentials_request_upsertion u,
+                      const struct scram_account *own)
+{
+        uint8_t salted[SCRAM_KEY_MAX_BYTES];
+
+        if (!own || u.mechanism != (int8_t)own->mechanism || !wire_str_equal(u.name, own->user))
+                return false;
+        return u.salt.len < 0 || (size_t)u.salted_password.len != scram_key_bytes(own->mechanism) ||
+               scram_salt_password(own->mechanism, own->password, u.salt, u.iterations, salted) < 0 ||
+               memcmp(salted, u.salted_password.data, (size_t)u.salted_password.len) != 0;
+}
+
+static int16_t plan(struct alter_user_scram_credentials_request_upsertion u, const struct scram_account *own,
+                    struct user_change *c, struct wire_str *ret_message)
 {
         *ret_message = wire_str("a user name must be 1 to 255 bytes of text");
         if (u.name.len < 1 || u.name.len > SASL_USER_MAX_BYTES ||
@@ -189,7 +201,10 @@ static int16_t plan(struct alter_user_scram_credentials_request_upsertion u, str
                                 scram_format((enum sasl_mechanism)u.mechanism, u.salt, u.salted_password,
                                              u.iterations, c->credential[u.mechanism]) < 0))
                 return KAFKA_UNACCEPTABLE_CREDENTIAL;
-        return KAFKA_NONE;
+        *ret_message =
+                wire_str("the brokers log in to each other with this credential, so replication would stop: "
+                         "first give them another user in sasl.jaas.config");
+        return locks_out(u, own) ? KAFKA_UNACCEPTABLE_CREDENTIAL : KAFKA_NONE;
 }
 
 /* Other settings, such as quotas, stay. */
@@ -221,7 +236,7 @@ static int store(struct zk_admin *z, struct wire_str name, const struct user_cha
         return record_change_config(z, (struct record_change){.path = path, .edit = edit, .userdata = c});
 }
 
-int users_alter(struct zk_admin *z, struct between_writes keep_up,
+int users_alter(struct zk_admin *z, struct between_writes keep_up, const struct scram_account *own,
                 const struct alter_user_scram_credentials_request *req, struct arena *a,
                 struct alter_user_scram_credentials_response *res)
 {
@@ -236,7 +251,7 @@ int users_alter(struct zk_admin *z, struct between_writes keep_up,
                 out->error_message = wire_str("change at most 1000 credentials per request");
                 for (int32_t k = 0; out->error_code == KAFKA_NONE && k < n; k++)
                         if (wire_str_same(change_at(req, k).name, out->user))
-                                out->error_code = plan(change_at(req, k), &c, &out->error_message);
+                                out->error_code = plan(change_at(req, k), own, &c, &out->error_message);
                 if (out->error_code == KAFKA_NONE)
                         out->error_code = record_error(store(z, out->user, &c), &out->error_message);
                 if (keep_up.fn)

@@ -27,7 +27,8 @@ bool users_may_have_deleted(json_t *before, json_t *now, enum sasl_mechanism m);
 /* These report failures in the response and return only -ENOMEM. @error: why @users is not current. */
 int users_describe(json_t *users, int error, const struct describe_user_scram_credentials_request *req,
                    struct arena *a, struct describe_user_scram_credentials_response *res) must_check;
-int users_alter(struct zk_admin *z, struct between_writes keep_up,
+/* It rejects a change after which @own, which may be NULL, could not log in. */
+int users_alter(struct zk_admin *z, struct between_writes keep_up, const struct scram_account *own,
                 const struct alter_user_scram_credentials_request *req, struct arena *a,
                 struct alter_user_scram_credentials_response *res) must_check;
 /* One result with @error for each distinct user of @req. */

@@ -7,13 +7,14 @@
 #include "base/listen_address.h"
 #include "base/slog.h"
 #include "client/login.h"
+#include "client/sasl_login.h"
 #include "principal/mapping.h"
 #include "principal/validator.h"
 #include "zk/zk_auth.h"
 
 #define RELOAD_INTERVAL_MS 10000
 
-static int prepare_login(const struct broker_config *c, struct reason *why)
+static int prepare_login(struct listening *l, const struct broker_config *c, struct reason *why)
 {
         const struct named_listener *own = broker_config_inter_broker(c);
         int m = find_name(sasl_mechanism_names, wire_str(c->inter_broker_mechanism));
@@ -24,6 +25,8 @@ static int prepare_login(const struct broker_config *c, struct reason *why)
         if (PROTOCOL_HAS_SASL(own->protocol) && (m < 0 || !(own->mechanisms & 1U << m)))
                 return reason_set(why, "set sasl.mechanism.inter.broker.protocol to one of: %s",
                                   s.enabled_mechanisms);
+        if (PROTOCOL_HAS_SASL(own->protocol))
+                sasl_find_scram_account(&s, &l->own_account);
         return login_configure(&s, why);
 }
 
@@ -77,7 +80,7 @@ int listening_prepare(struct listening *l, const struct broker_config *c, struct
                 if (prepare_listener(&l->items[i], n, &cause) < 0)
                         return reason_set(why, "listener %s: %.680s", n->name, cause.text);
         }
-        return prepare_login(c, why) < 0
+        return prepare_login(l, c, why) < 0
                        ? -EINVAL
                        : zk_auth_configure(c->zookeeper_digest_file, c->zookeeper_set_acl, why);
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/api.h"
+#include "auth/scram.h"
 #include "base/metrics.h"
 #include "config/config.h"
 #include "server/own_address.h"
@@ -20,6 +21,7 @@ struct listening {
         struct loop_timer *reload_timer;
         struct own_address *own_address;
         bool uses_scram;
+        struct scram_account own_account;
 };
 
 /* Reads all certificates and credentials. @l is zeroed before and needs listening_done() either way. */

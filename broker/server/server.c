@@ -445,6 +445,11 @@ void server_fill_controller_ops(struct server *s, struct controller_ops *ret)
         };
 }
 
+static bool has_lease(void *userdata)
+{
+        return zk_lease_valid(((const struct server *)userdata)->zk);
+}
+
 void server_fill_api_env(struct server *s, struct api_env *ret)
 {
         *ret = (struct api_env){
@@ -468,6 +473,7 @@ void server_fill_api_env(struct server *s, struct api_env *ret)
                 .describe_configs = server_describe_configs,
                 .zk_offsets = server_zk_offsets,
                 .ask_controller = server_ask_controller,
+                .has_lease = has_lease,
                 .new_producer_id = new_producer_id,
                 .new_producer_ids = new_producer_ids,
                 .userdata = s,

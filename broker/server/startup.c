@@ -302,11 +302,11 @@ static int start_helpers(struct server *s)
                 r = backup_updater_new(&backup_updater, &s->loaded_backup, &s->loaded_rival,
                                        &s->backup_updater);
         if (r == 0)
-                r = security_store_new(s->zk, s->mirror,
-                                       &(struct security_options){is_set(s->config->authorizer),
-                                                                  s->config->allow_if_no_acl,
-                                                                  s->listening.uses_scram},
-                                       &s->security);
+                r = security_store_new(
+                        s->zk, s->mirror,
+                        &(struct security_options){is_set(s->config->authorizer), s->config->allow_if_no_acl,
+                                                   s->listening.uses_scram, &s->listening.own_account},
+                        &s->security);
         if (r == 0)
                 r = describer_new(s, &s->describer);
         if (r == 0)
@@ -452,6 +452,8 @@ static int listen_for_admin(struct server *s, int max_connections, char **ret_er
                                                .closed = is_set(c->authorizer),
                                                .files = admin_files(c)},
                       &s->admin, ret_error);
+        if (r == 0 && c->admin_tls_cert_file[0])
+                r = admin_watch_certificate(s->admin, s->control_loop);
         if (r < 0)
                 return r;
         (void)snprintf(s->admin_endpoint, sizeof(s->admin_endpoint),

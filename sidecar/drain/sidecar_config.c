@@ -124,7 +124,8 @@ const struct config_row sidecar_config_rows[] = {
                  "no.controller.budget, fail (keep rejecting stops) or ignore (allow them unchecked)."},
         {"gate.token.file", CONFIG_STRING, AT(gate_token_file), "",
          .help = "File with the token that the API server must append to the gate's path, as in "
-                 "/v1/evictions/TOKEN. The stand-alone gate requires it, or gate.tls.client.ca.file."},
+                 "/v1/evictions/TOKEN. The stand-alone gate and a sidecar with credentials require it, or "
+                 "gate.tls.client.ca.file."},
         {"gate.probe.pod", CONFIG_STRING, AT(gate_probe_pod), "", .reloadable = true,
          .help = "Stand-alone gate: a name that no pod has. `stepdown doctor` evicts it in a dry run to test "
                  "the webhook; empty: no test."},

@@ -60,6 +60,12 @@ struct sidecar_config {
 };
 
 /* Whether the process is the stand-alone gate, which has no broker of its own. */
+/* What the sidecar needs credentials for, its listeners must not do for a client without any. */
+static inline bool sidecar_has_credentials(const struct sidecar_config *c)
+{
+        return c->admin_token_file[0] || c->admin_cert_file[0] || c->client_properties[0];
+}
+
 static inline bool sidecar_is_gate(const struct sidecar_config *c)
 {
         return c->gate_selector && c->gate_selector[0];

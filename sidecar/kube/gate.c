@@ -9,7 +9,7 @@
 #include "kube/gate_core.h"
 #include "kube/pod_core.h"
 #include "http/http_server.h"
-#include "kube/renewal.h"
+#include "http/renewal.h"
 #include "kube/scale_gate.h"
 #include "kube/taint_watch.h"
 #include "kube/zookeeper_gate.h"
@@ -76,10 +76,6 @@ static int check_stand_alone(const struct sidecar_config *c, char **ret_error)
                         ret_error,
                         "gate.id.names: '%s' is not a list of SUFFIX=OFFSET, such as broker=100,controller=0",
                         c->gate_id_names);
-        /* Any pod could otherwise take the drain slot, and so block every eviction. */
-        if (!c->gate_token_file[0] && !c->gate_client_ca_file[0])
-                r = config_problem(ret_error, "the stand-alone gate must authenticate the API server: set "
-                                              "gate.token.file or gate.tls.client.ca.file");
         return r;
 }
 
@@ -107,6 +103,11 @@ int gate_check(const struct sidecar_config *config, char **ret_error)
         if (config->gate_zookeeper[0] && (sidecar_is_gate(config) || !kube_is_name(config->gate_zookeeper)))
                 r = config_problem(ret_error, "gate.zookeeper must be the name of a StatefulSet in the "
                                               "namespace of gate.statefulset");
+        /* Any pod could otherwise take the drain slot, and so block every eviction. */
+        if ((sidecar_is_gate(config) || sidecar_has_credentials(config)) && !files.token[0] &&
+            !files.client_ca[0])
+                r = config_problem(ret_error, "the gate must authenticate the API server: set "
+                                              "gate.token.file or gate.tls.client.ca.file");
         if (sidecar_is_gate(config))
                 return check_stand_alone(config, ret_error) ?: r;
         if (config->gate_mode != GATE_MODE_ENFORCE)

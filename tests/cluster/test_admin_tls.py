@@ -3,9 +3,11 @@
 import http.client
 import json
 import os
+import re
 import signal
 import ssl
 import subprocess
+import time
 import unittest
 
 import cluster as c
@@ -129,6 +131,14 @@ class AdminTls(ClusterCase):
         self.assertEqual(r.returncode, 64)
         self.assertIn("admin.tls.key.file", r.stderr)
         self.assertIn("No such file", r.stderr)
+
+    def test_a_renewed_certificate_needs_no_signal(self):
+        b, (cert, key) = self.cluster[1], self.cluster.ca.issue("in-a-month", days=30)
+        for old, new in zip(self.cluster.server, (cert, key), strict=True):
+            old.write_bytes(new.read_bytes())
+        c.wait_for("it is served", lambda: ssl.get_server_certificate(("127.0.0.1", b.admin_port)) == cert.read_text())
+        expiry = re.search(rb'expiry_timestamp_seconds{listener="admin.listener"} (.*)', self.ask(b, "GET", "/metrics")[1])
+        self.assertAlmostEqual(float(expiry[1]), time.time() + 30 * 86400, delta=3600)
 
     def test_sighup_takes_a_renewed_certificate_and_token(self):
         b, path = self.cluster.controller(), "/v1/brokers/4711/drain"

@@ -77,6 +77,13 @@ class Logins(ClusterCase):
             self.cluster.must("users", "delete", user)
             self.assertIn("wrong user name or password", self.attempt(self.cluster.login(user, "SCRAM-SHA-256")))
 
+    def test_the_brokers_own_user_keeps_its_password(self):
+        (self.dir / "other").write_text("another password")
+        for command in ("delete", "broker"), ("set", "broker", "--password-file", self.dir / "other"):
+            self.assertIn("replication would stop", self.cluster.client("users", *command).stderr)
+        self.assertEqual(self.attempt(self.cluster.login("broker", "SCRAM-SHA-512")), "")
+        self.cluster.set_user("broker")
+
     def test_a_user_deletes_all_its_own_credentials(self):
         for mechanism in ("SCRAM-SHA-256", "SCRAM-SHA-512"):
             self.cluster.set_user("retiring")

@@ -9,6 +9,7 @@ import unittest
 import cluster as c
 import kafka_wire as k
 from browser import PageChecks
+from certificates import Authority
 from group_link import GroupLink, serving_coordinator
 from harness import PATIENT, ClusterCase
 from kafka_link import Link
@@ -109,6 +110,16 @@ class SideDoors(PageChecks, ClusterCase):
         reconfigure(broker, {"admin.token.file": None})
         with self.assertRaisesRegex(c.ClusterError, "admin.listener is open to anyone: set admin.token.file"):
             broker.start()
+
+    def test_a_sidecar_with_credentials_does_not_start_with_an_open_gate(self):
+        certificate, key = Authority(self.dir).issue("gate")[:2]
+        settings = {"broker.id": 1, "admin.token.file": self.cluster.token_file(), "gate.listener": ":9443",
+                    "gate.statefulset": "a/b", "gate.tls.cert.file": certificate, "gate.tls.key.file": key}
+        for more, status in (({}, 78), ({"gate.token.file": self.cluster.token_file()}, 0)):
+            r = subprocess.run([self.cluster.build / "sidecar/stepdown-sidecar", "--check-config",
+                                *(f"--set={key}={value}" for key, value in (settings | more).items())],
+                               capture_output=True, text=True, timeout=60, check=False)
+            self.assertEqual((r.returncode, "gate.token.file or" in r.stderr), (status, status != 0), r.stderr)
 
     def test_the_status_page_asks_for_the_token_on_any_broker(self):
         self.start_browser(self.dir, 800)

@@ -151,6 +151,16 @@ class Chart(unittest.TestCase):
         admin, _ = find(documents, "PodMonitor", "stepdown")["spec"]["podMetricsEndpoints"]
         self.assertEqual(admin["authorization"], {"credentials": {"name": "s", "key": "token"}})
 
+    def test_every_container_that_checks_the_gate_has_its_token_if_the_sidecar_has_credentials(self):
+        own = {"evictionGate": {"secretName": "gate", "caBundle": "x"}}
+        for values, count in (({"security": {"secretName": "s"}}, 4), ({"sidecarConfig": {"admin.token.file": "/t"}}, 3)):
+            pods = [d["spec"]["template"]["spec"] for d in self.render(LIKE_OVERLAYS | own | values)
+                    if d["kind"] in ("Job", "StatefulSet")]
+            readers = [str(x) for pod in pods for x in pod["containers"] + pod.get("initContainers", [])
+                       if "GATE_LISTENER" in str(x)]
+            self.assertEqual([text.count("/etc/stepdown-gate-token") for text in readers], [2] * count)
+            self.assertTrue(all("stepdown-gate-token" in str(pod["volumes"]) for pod in pods))
+
     def test_leaving_taints_give_the_right_to_read_pods_and_nodes(self):
         documents = self.render(LIKE_OVERLAYS | {"evictionGate": {"leavingTaints": ["a", "b"]}})
         rules = [rule for d in documents if d["metadata"]["name"] in ("stepdown", "stepdown-racks-default")

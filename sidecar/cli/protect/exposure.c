@@ -31,7 +31,8 @@ static bool is_closed(struct zk_admin *z, const char *parent, struct findings *f
 
         if (r == -EEXIST)
                 findings_add(f, ZNODES, FINDING_WARNING,
-                             "set zookeeper.digest.file, and then protect the existing znodes",
+                             "with zookeeper.digest.file set, run `stepdown users set USER --protect-znodes "
+                             "--zookeeper ADDRESS`",
                              "a client without a password can change the znodes below %s/", parent);
         else if (r != -EPERM && r != -ENOENT)
                 findings_add(f, ZNODES, FINDING_UNKNOWN, "", "%s", zk_admin_error(z));

@@ -78,7 +78,7 @@ static int list(struct cluster *c, const char *user)
 static int alter(struct cluster *c, const struct alter_user_scram_credentials_request *req)
 {
         struct alter_user_scram_credentials_response res = {0};
-        int r = c->zk ? users_alter(c->zk, (struct between_writes){0}, req, &c->arena, &res)
+        int r = c->zk ? users_alter(c->zk, (struct between_writes){0}, NULL, req, &c->arena, &res)
                       : security_ask(c, KEY_ALTER_USER_SCRAM_CREDENTIALS, req, &res);
 
         if (r == 0)

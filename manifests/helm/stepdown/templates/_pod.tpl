@@ -92,7 +92,7 @@ spec:
         - {name: users, mountPath: /etc/stepdown-users, readOnly: true}
         {{- end }}
         {{- if $hasOwnGateSecret }}
-        - {name: gate-certificate, mountPath: /etc/stepdown-gate, readOnly: true}
+        {{- include "stepdown.gateMounts" $ | nindent 8 }}
         {{- end }}
     {{- end }}
     - name: sidecar
@@ -116,9 +116,6 @@ spec:
         {{- end }}
         {{- if .Values.evictionGate.enabled }}
         {{- include "stepdown.gateEnv" . | nindent 8 }}
-        {{- if $tokenSecret }}
-        - {name: STEPDOWN_SIDECAR_GATE_TOKEN_FILE, value: /etc/stepdown-gate-token/token}
-        {{- end }}
         {{- if include "stepdown.gatesZookeeper" . }}
         - {name: STEPDOWN_SIDECAR_GATE_ZOOKEEPER, value: stepdown-zookeeper}
         {{- end }}
@@ -145,10 +142,7 @@ spec:
         - {name: api-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
         {{- end }}
         {{- if .Values.evictionGate.enabled }}
-        - {name: gate-certificate, mountPath: /etc/stepdown-gate, readOnly: true}
-        {{- if $tokenSecret }}
-        - {name: gate-token, mountPath: /etc/stepdown-gate-token, readOnly: true}
-        {{- end }}
+        {{- include "stepdown.gateMounts" . | nindent 8 }}
         {{- end }}
   containers:
     - name: broker
@@ -222,10 +216,7 @@ spec:
           - serviceAccountToken: {path: token, expirationSeconds: 3600}
           - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
     {{- if .Values.evictionGate.enabled }}
-    - {name: gate-certificate, secret: {secretName: {{ .Values.evictionGate.secretName | default "stepdown-gate" | quote }}}}
-    {{- if $tokenSecret }}
-    - {name: gate-token, secret: {secretName: stepdown-gate-token}}
-    {{- end }}
+    {{- include "stepdown.gateVolumes" . | nindent 4 }}
     {{- end }}
     {{- if $sharesCredentials }}
     - {name: in-use, secret: {secretName: stepdown-in-use, optional: true}}

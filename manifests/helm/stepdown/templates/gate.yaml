@@ -23,7 +23,7 @@ data: {{ toJson $data }}
 {{- end }}
 {{- $path := "/v1/evictions" }}
 {{- /* A call of the gate starts a drain, so it needs a token wherever the admin API does. */}}
-{{- if (.Values.admin).secretName }}
+{{- if include "stepdown.gateHasToken" . }}
 {{- $installed := lookup "v1" "Secret" .Release.Namespace "stepdown-gate-token" | dig "data" "token" "" | b64dec }}
 {{- $token := $gate.token | default $installed | default (randAlphaNum 40 | lower) }}
 {{- $path = printf "%s/%s" $path $token }}

@@ -187,10 +187,10 @@ spec:
           resources: {{ toJson ($.Values.roll).resources }}
           volumeMounts: {{- toYaml $mounts | nindent 12 }}
             {{- if $gateSecret }}
-            - {name: gate-certificate, mountPath: /etc/stepdown-gate, readOnly: true}
+            {{- include "stepdown.gateMounts" $ | nindent 12 }}
             {{- end }}
       volumes: {{- toYaml $volumes | nindent 8 }}
-        {{- with $gateSecret }}
-        - {name: gate-certificate, secret: {secretName: {{ quote . }}}}
+        {{- if $gateSecret }}
+        {{- include "stepdown.gateVolumes" $ | nindent 8 }}
         {{- end }}
 {{- end }}

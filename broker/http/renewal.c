@@ -1,6 +1,6 @@
 /* A file is another one when its inode or its time is: a Secret's volume exchanges a symbolic link in the
  * path. */
-#include "kube/renewal.h"
+#include "http/renewal.h"
 
 #include <string.h>
 #include <sys/stat.h>
