@@ -329,7 +329,8 @@ int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *sto
         if (s->size == 0 || segment_locate(s, offset, &last) < 0 ||
             segment_end_before(s, last.position, last.base_offset, &expected) < 0)
                 return 0;
-        bool is_wrong = (is_active && offset_is_wrong(l, &last, expected, clean)) || epoch_is_wrong(stored, &last);
+        bool is_wrong =
+                (is_active && offset_is_wrong(l, &last, expected, clean)) || epoch_is_wrong(stored, &last);
 
         if (!is_wrong && !(is_active && offset_is_suspect(l, &last, expected)))
                 return 0;

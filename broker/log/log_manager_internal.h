@@ -51,9 +51,9 @@ struct managed_log {
         struct partition_log *log;
         int64_t hw;
         struct log_continuity continuity;
-        int64_t found_bytes; /* at the start, before the segments below its start offset were deleted */
+        int64_t found_bytes;    /* at the start, before the segments below its start offset were deleted */
         bool start_is_doubtful; /* its two checkpoints contradict each other */
-        bool is_newcomer; /* somebody has put it into its directory since the clean shutdown */
+        bool is_newcomer;       /* somebody has put it into its directory since the clean shutdown */
 };
 
 struct doomed_dirs { /* of deleted logs, to be removed at leisure */

@@ -218,7 +218,8 @@ static int load_one(const struct log_manager *m, struct managed_log *l)
         l->hw = saved ? MIN(saved->at[CHECKPOINT_HW], partition_log_end_offset(l->log)) : 0; /* KAFKA-539 */
         l->log->committed_end = saved ? saved->at[CHECKPOINT_HW] : 0;
         /* The epoch checkpoint may be the wrong one, so a replica that knows its start should lead. */
-        l->continuity.damaged = l->start_is_doubtful || l->log->committed_end > partition_log_trusted_end(l->log);
+        l->continuity.damaged =
+                l->start_is_doubtful || l->log->committed_end > partition_log_trusted_end(l->log);
         return log_load_purge(l->log, l->hw);
 }
 

@@ -13,7 +13,8 @@
 #define RETRY_MS       500
 #define QUIET_ATTEMPTS 10
 
-/* An attempt reads the znode, asks the other brokers if it is missing or empty, and writes it. Any failure ends it. */
+/* An attempt reads the znode, asks the other brokers if it is missing or empty, and writes it. Any failure
+ * ends it. */
 struct remembering {
         struct server *server;
         struct loop_timer *timer;

@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/plain: change it there.
-# sources: 3de9a7f0195500cc
+# sources: 8dbdfd172d218d8a
 ---
 apiVersion: v1
 automountServiceAccountToken: false

@@ -153,7 +153,8 @@ class Chart(unittest.TestCase):
 
     def test_every_container_that_checks_the_gate_has_its_token_if_the_sidecar_has_credentials(self):
         own = {"evictionGate": {"secretName": "gate", "caBundle": "x"}}
-        for values, count in (({"security": {"secretName": "s"}}, 4), ({"sidecarConfig": {"admin.token.file": "/t"}}, 3)):
+        cases = ({"security": {"secretName": "s"}}, 4), ({"sidecarConfig": {"admin.token.file": "/t"}}, 3)
+        for values, count in cases:
             pods = [d["spec"]["template"]["spec"] for d in self.render(LIKE_OVERLAYS | own | values)
                     if d["kind"] in ("Job", "StatefulSet")]
             readers = [str(x) for pod in pods for x in pod["containers"] + pod.get("initContainers", [])
