@@ -12,7 +12,7 @@ import yaml
 
 def objects(text: str) -> dict[tuple[str, str], Any]:
     """By kind and name, without the webhooks' certificates and tokens."""
-    text = re.sub(r"(caBundle: |/v1/admissions/|/v1/evictions/)\S+", r"\1generated", text)
+    text = re.sub(r"(caBundle: |/v1/admissions/|/v1/evictions/)[^\s,}]+", r"\1generated", text)
     found = {(d["kind"], d["metadata"]["name"]): d for d in yaml.safe_load_all(text) if d}
     for (kind, _), document in found.items():
         if kind == "Secret":
