@@ -1,7 +1,7 @@
 """Adds the sample of a release: tests/support/python tests/stored/capture.py FORMAT_VERSION=COMMIT...
 
 It builds the commit, runs a workload on its programs, and writes samples/FORMAT_VERSION. Extend the workload when a
-release stores something new. The programs run in a namespace whose host name is localhost.
+release stores something new. The programs run in a namespace with the host name localhost and a made-up boot ID.
 """
 
 import io
@@ -15,6 +15,7 @@ import sys
 import tarfile
 import tempfile
 import time
+import uuid
 import zlib
 from pathlib import Path
 
@@ -32,6 +33,7 @@ from kafka_link import Link
 from stock_kafka import SLOT_TOPIC, StockKafka, metadata
 from zk_client import ZooKeeperClient
 
+BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 CODECS = ("gzip", "snappy", "lz4", "zstd")
 CENTURY_MS = 100 * 365 * 86400000
 CONFIG = PATIENT | {"controlled.shutdown.enable": "false", "log.cleaner.backoff.ms": 100,
@@ -69,8 +71,7 @@ class Sample:
 
     def save(self):
         expected = json.dumps(self.expected, indent=1) + "\n"
-        private = [str(c.ROOT), tempfile.gettempdir() + "/", os.environ["SAMPLE_REAL_HOST"],
-                   Path("/proc/sys/kernel/random/boot_id").read_text().strip()]
+        private = [str(c.ROOT), tempfile.gettempdir() + "/", *os.environ["SAMPLE_REAL_HOST"].split()]
         for name, (data, _) in (self.files | {"expected.json": (expected.encode(), 0)}).items():
             for text in private:
                 if len(text) > 4 and text != "localhost" and text.encode() in (data or b""):
@@ -213,6 +214,9 @@ class Workload:
             r = link.ask(68, 0, k.string("consumer", True) + k.string("", True) + k.i32(0) + null + null + k.i32(600000)
                          + topics + null + k.array([], True) + k.TAGS)
             assert (r.i32(), r.i16())[1] == 0
+        if self.version >= 10:  # a classic member, so that the group has both protocols
+            with GroupLink(serving_coordinator(self.cluster, "consumer"), "consumer") as link:
+                assert link.ask(11, 0, link.join_request("replicated")).i16() == 0
 
     def write_settings(self):
         self.admin("configs", "alter", "--broker", 1, "--add-config", "message.max.bytes=2000000")
@@ -228,6 +232,18 @@ class Workload:
             for i, entity in enumerate(("--user alice", "--client app/1", "--user alice --client app",
                                         "--user-defaults")):
                 self.admin("configs", "alter", *entity.split(), "--add-config", f"producer_byte_rate={10 ** 8 + i}")
+        if self.version >= 10:
+            for rule in ("Describe --topic empty --host 127.0.0.0/8", "TwoPhaseCommit --transactional-id payments"):
+                self.admin("acls", "add", "--principal", "User:alice", "--operation", *rule.split())
+
+    def start_a_move(self):
+        """It cannot finish before broker 3 stops."""
+        self.create("moving", [(1,)])
+        for _ in range(8):
+            self.write("moving-0", [(None, bytes(900000))])
+        plan = {"partitions": [{"topic": "moving", "partition": 0, "replicas": [1, 3]}]}
+        (self.cluster[1].dir / "plan.json").write_text(json.dumps(plan))
+        self.admin("reassign", "--reassignment-json-file", "plan.json", "--execute", "--throttle", 1024)
 
     def roll(self):
         """The roll's restart command waits until this function has restarted the broker."""
@@ -261,6 +277,8 @@ class Workload:
     def stop_third_broker(self):
         node = self.cluster[3]
         self.wait_slot_free()
+        if self.version >= 10:
+            self.start_a_move()
         run_hook(node, "a new disk")
         self.sample.keep_record("last-stop.json", node.dir / "last-stop.json")
         path = node.dir / "sidecar/last-drain.json"
@@ -324,6 +342,8 @@ class Workload:
             return text and contents.backed_up(json.loads(text[9:])["znodes"]) == wanted
 
         c.wait_for("the backups are current", lambda: all(has_everything(self.cluster[i]) for i in (1, 2)))
+        if self.version >= 10:  # a recovery ends a reassignment, and keeps both its old and its new replicas
+            wanted["/brokers/topics/moving"]["adding_replicas"] = {}
         self.sample.expected["backup"] = wanted
 
     def run(self):
@@ -379,7 +399,8 @@ def capture_cluster(sample, directory):
     if sample.version >= 2:
         cluster.broker_class = contents.SecuredBroker
     try:
-        cluster.up(3, True, CONFIG | (COORDINATORS if sample.version >= 2 else {}), {"broker.unit": ""})
+        config = CONFIG | (COORDINATORS if sample.version >= 2 else {})
+        cluster.up(3, True, config | (contents.REMEMBERED if sample.version >= 10 else {}), {"broker.unit": ""})
         c.wait_for("the sidecars listen", lambda: all((b.dir / "sidecar.sock").exists() for b in cluster.brokers))
         Workload(sample, cluster).run()
     finally:
@@ -445,12 +466,16 @@ def main():
     if len(sys.argv) < 2 or not all("=" in argument for argument in sys.argv[1:]):
         sys.exit(__doc__)
     if "SAMPLE_REAL_HOST" not in os.environ:
-        os.execvpe("unshare", ["unshare", "--map-root-user", "--uts", sys.executable, *sys.argv],
-                   os.environ | {"SAMPLE_REAL_HOST": socket.gethostname(), "USER": "root", "LOGNAME": "root"})
+        host = f"{socket.gethostname()} {BOOT_ID.read_text()}"
+        os.execvpe("unshare", ["unshare", "--map-root-user", "--uts", "--mount", sys.executable, *sys.argv],
+                   os.environ | {"SAMPLE_REAL_HOST": host, "USER": "root", "LOGNAME": "root"})
     socket.sethostname("localhost")
     samples = [Sample(int(version), commit) for version, commit in (argument.split("=") for argument in sys.argv[1:])]
     directory = Path(tempfile.mkdtemp(prefix="stepdown-sample-"))
     print(f"the logs are in {directory} until the capture succeeds", flush=True)
+    with tempfile.NamedTemporaryFile("w", buffering=1) as boot_id:
+        print(uuid.uuid4(), file=boot_id)
+        release.run("mount", "--bind", boot_id.name, BOOT_ID)
     for sample in samples:
         capture_cluster(sample, directory / str(sample.version))
     kafka = Racks(directory / "kafka", samples[0].build)

@@ -35,6 +35,8 @@ INVOCATION = "0123456789abcdef0123456789abcdef"
 BACKED_UP = ("/brokers/topics/", "/config/topics/", "/config/brokers/", "/config/users/", "/config/clients/",
              "/kafka-acl/", "/kafka-acl-extended/")
 HOLDER = ("broker", "epoch", "drain_id", "since_ms", "reason", "requested_by", "intent")
+# Only the files of the brokers that write a sample have these.
+REMEMBERED = {"log.retention.bytes": 10 ** 15, "offsets.retention.minutes": 999999}
 DYNAMIC = {ResourceType.TOPIC: [ConfigSource.DYNAMIC_TOPIC_CONFIG],
            ResourceType.BROKER: [ConfigSource.DYNAMIC_BROKER_CONFIG, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG]}
 
@@ -142,6 +144,11 @@ def dynamic_config(admin, kind, name):
     return {key: entry.value for key, entry in future.result().items() if ConfigSource(entry.source) in DYNAMIC[kind]}
 
 
+def remembered(admin):
+    [future] = admin.describe_configs([ConfigResource(ResourceType.BROKER, "1")], request_timeout=TIMEOUT_S).values()
+    return {key: future.result()[key].value for key in REMEMBERED}
+
+
 def groups(admin):
     found = {}
     for name in [g.group_id for g in admin.list_consumer_groups(request_timeout=TIMEOUT_S).result().valid]:
@@ -213,6 +220,8 @@ def metadata(cluster, version):
                   "visible_topics": {mechanism: visible_topics(cluster, mechanism) for mechanism in MECHANISMS}}
     if version >= 3:
         found["quotas"] = quotas(cluster)
+    if version >= 10:
+        found["remembered"] = remembered(admin)
     return found
 
 

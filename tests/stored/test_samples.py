@@ -199,6 +199,14 @@ class Clusters(SampleCase):
         for broker in self.cluster.brokers:
             self.assertNotRegex(broker.log, r'"level":"error"|unreadable|records-skipped')
 
+    def check_throttle(self):
+        """It ends with its move."""
+        broker = self.cluster[1]
+        stepdown(broker, "reassign", "--cancel", "--preserve-throttles", "--bootstrap", broker.address)
+        admin = contents.AdminClient({"bootstrap.servers": broker.address, "log_level": 0})
+        c.wait_for("the throttle has ended",
+                   lambda: contents.topics(self.cluster, admin)["moving"]["config"] == {"retention.ms": "-1"})
+
     def start_sidecar(self, broker, record, settings):
         broker.configure_sidecar({"broker.unit": ""} | settings)
         shutil.copy(self.dir / "records" / record, broker.dir / "sidecar")
@@ -252,6 +260,8 @@ class Clusters(SampleCase):
             self.check_idempotent_producer()
             if "open_transaction" in self.expected:
                 self.check_coordinators()
+            if version >= 10:
+                self.check_throttle()
             self.check_return_of_the_holder()
             self.check_active_drain()
             self.check_last_drain()
