@@ -94,12 +94,13 @@ static int64_t read_expiry(void *server)
         return http_server_expiry_s(server);
 }
 
-int admin_watch_certificate(struct admin *a, struct loop *loop)
+int admin_watch_certificate(struct admin *a, const char *host, struct loop *loop)
 {
         int r = loop_add_timer(loop, on_renewal_timer, a, &a->renewal_timer);
 
         if (r < 0)
                 return r;
+        (void)snprintf(a->renewal.host, sizeof(a->renewal.host), "%s", host);
         loop_timer_arm(a->renewal_timer, RENEWAL_MS, RENEWAL_MS);
         a->expiry = (struct metric){.type = METRIC_T_CALLBACK,
                                     .name = "stepdown_tls_certificate_expiry_timestamp_seconds",

@@ -53,10 +53,9 @@ struct admin_listener {
 /* -errno, and a sentence in *ret_error (the caller's). The strings of @env must outlive the admin. */
 int admin_new(const struct admin_env *env, const struct admin_listener *at, struct admin **ret,
               char **ret_error) must_check;
-/* For a listener with TLS: reloads its files when they change, and exports its expiry. Their paths must
- * outlive
- * @a. Call it and admin_free() on @loop. -ENOMEM. */
-int admin_watch_certificate(struct admin *a, struct loop *loop) must_check;
+/* For a listener with TLS that advertises @host: reloads its files when they change, and exports its expiry.
+ * Their paths must outlive @a. Call it and admin_free() on @loop. -ENOMEM. */
+int admin_watch_certificate(struct admin *a, const char *host, struct loop *loop) must_check;
 uint16_t admin_port(const struct admin *a);
 /* Read certificate, key, CA and token anew; the old ones stay when that fails. [any thread] */
 int admin_reload(struct admin *a, char **ret_error) must_check;

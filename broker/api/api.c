@@ -229,7 +229,7 @@ static void authorize_and_handle(struct api_request *r)
         r->arena.limit_bytes = max_bytes_of(r->api, r->handler);
         r->denied = (struct wire_split){.api = r->desc, .version = r->header.api_version};
         arena_init(&r->denied.arena, r->api->request_max_bytes);
-        if (!r->handler->guard(r))
+        if (!rights_check_passes(r) || !r->handler->guard(r))
                 return;
         charge_memory(r, &r->arena);
         if (r->handler->when == API_ON_CONTROL_LOOP) {
@@ -361,7 +361,7 @@ static void route(struct api *a, struct net_request *net)
                 refuse(a, net, objection, &h);
         else if (runs_in_turn(handler, &h, net, header_len) && !net_request_is_next(net))
                 wait_turn(a, net, h.api_key);
-        else
+        else if (!rights_check_defers(a, net, h.api_key))
                 dispatch(a, net, &h, header_len, desc, handler, false);
 }
 

@@ -113,7 +113,16 @@ static int16_t judge_all_alike(const struct wire_subject *item, void *error)
 
 bool api_deny_items(struct api_request *r, int16_t error)
 {
-        return split(r, judge_all_alike, &error) && api_deny(r, error);
+        struct alter_user_scram_credentials_response users = {};
+        struct alter_client_quotas_response quotas = {};
+
+        if (r->header.api_key == KEY_ALTER_USER_SCRAM_CREDENTIALS)
+                api_reply(r, users_list_results(r->body, error, &r->arena, &users) < 0 ? NULL : &users);
+        else if (r->header.api_key == KEY_ALTER_CLIENT_QUOTAS)
+                api_reply(r, quotas_list_results(r->body, error, &r->arena, &quotas) < 0 ? NULL : &quotas);
+        else if (split(r, judge_all_alike, &error))
+                api_deny(r, error);
+        return false;
 }
 
 static bool authorize_topic(struct api_request *r, struct wire_str name)
@@ -178,30 +187,6 @@ bool guard_cluster_items(struct api_request *r)
 {
         return api_authorize(r, r->handler->operation, THE_CLUSTER) ||
                api_deny_items(r, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
-}
-
-bool guard_alter_users(struct api_request *r)
-{
-        struct alter_user_scram_credentials_response res = {0};
-
-        if (api_authorize(r, r->handler->operation, THE_CLUSTER))
-                return true;
-        api_reply(r, users_list_results(r->body, KAFKA_CLUSTER_AUTHORIZATION_FAILED, &r->arena, &res) < 0
-                             ? NULL
-                             : &res);
-        return false;
-}
-
-bool guard_alter_quotas(struct api_request *r)
-{
-        struct alter_client_quotas_response res = {0};
-
-        if (api_authorize(r, r->handler->operation, THE_CLUSTER))
-                return true;
-        api_reply(r, quotas_list_results(r->body, KAFKA_CLUSTER_AUTHORIZATION_FAILED, &r->arena, &res) < 0
-                             ? NULL
-                             : &res);
-        return false;
 }
 
 bool guard_topics(struct api_request *r)

@@ -32,8 +32,6 @@ bool guard_in_handler(
 bool guard_broker(struct api_request *r); /* also requires an inter-broker listener */
 bool guard_cluster(struct api_request *r);
 bool guard_cluster_items(struct api_request *r);
-bool guard_alter_users(struct api_request *r);
-bool guard_alter_quotas(struct api_request *r);
 bool guard_topics(struct api_request *r);
 bool guard_topics_or_broker(struct api_request *r);
 bool guard_produce(struct api_request *r);

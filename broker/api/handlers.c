@@ -62,8 +62,8 @@ const struct api_handler api_handlers[] = {
         API(CREATE_ACLS, guard_cluster_items, ACL_ALTER, AT_ONCE, acls),
         API(DELETE_ACLS, guard_cluster_items, ACL_ALTER, AT_ONCE, acls),
         API(DESCRIBE_CLIENT_QUOTAS, guard_cluster, ACL_DESCRIBE_CONFIGS, AT_ONCE, security),
-        API(ALTER_CLIENT_QUOTAS, guard_alter_quotas, ACL_ALTER_CONFIGS, AT_ONCE, security),
+        API(ALTER_CLIENT_QUOTAS, guard_cluster_items, ACL_ALTER_CONFIGS, AT_ONCE, security),
         API(DESCRIBE_USER_SCRAM_CREDENTIALS, guard_cluster_items, ACL_DESCRIBE, AT_ONCE, security),
-        API(ALTER_USER_SCRAM_CREDENTIALS, guard_alter_users, ACL_ALTER, AT_ONCE, security),
+        API(ALTER_USER_SCRAM_CREDENTIALS, guard_cluster_items, ACL_ALTER, AT_ONCE, security),
 };
 const size_t api_n_handlers = ARRAY_SIZE(api_handlers);

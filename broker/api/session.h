@@ -3,7 +3,7 @@
 #pragma once
 
 #include "api/remedy/client_library_core.h"
-#include "api/request.h"
+#include "api/rights_check.h"
 #include "auth/sasl.h"
 
 enum session_state { SESSION_NEW, SESSION_EXCHANGING, SESSION_EXCHANGING_RAW, SESSION_AUTHENTICATED };
@@ -19,12 +19,13 @@ struct api_session {
         struct sasl_exchange *exchange; /* of PLAIN and SCRAM */
         const char *problem;            /* why the login has failed */
         uint32_t users_version;         /* under which its SCRAM user was last found */
-        int64_t expires_ms;             /* 0: never */
-        _Atomic bool fetch_metered;     /* a quota has applied to one of its fetches */
-        atomic_bool paused_silent;      /* a quota has paused a Produce with acks=0 */
-        _Atomic int n_silent;           /* Produce requests with acks=0 that have not ended */
-        bool produces_in_turn;          /* one of them has outlasted its handler; connection's loop */
-        atomic_bool has_validated;      /* it is a consumer's: admin clients send no OffsetForLeaderEpoch */
+        struct rights_check rights;
+        int64_t expires_ms;         /* 0: never */
+        _Atomic bool fetch_metered; /* a quota has applied to one of its fetches */
+        atomic_bool paused_silent;  /* a quota has paused a Produce with acks=0 */
+        _Atomic int n_silent;       /* Produce requests with acks=0 that have not ended */
+        bool produces_in_turn;      /* one of them has outlasted its handler; connection's loop */
+        atomic_bool has_validated;  /* it is a consumer's: admin clients send no OffsetForLeaderEpoch */
         _Atomic enum client_library library; /* as its ApiVersions request names it */
         _Atomic int16_t handshake_version;   /* of that request */
 };

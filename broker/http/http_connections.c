@@ -68,7 +68,7 @@ static void drop_retired(struct http_server *s)
         pthread_mutex_unlock(&s->lock);
 }
 
-int http_server_reload(struct http_server *s, char **ret_error)
+static int reload(struct http_server *s, bool is_forced, const char *host, char **ret_error)
 {
         cleanup_with(http_secrets_freep) struct http_secrets *fresh = NULL;
         cleanup_with(freep) struct retired *old = calloc(1, sizeof(*old));
@@ -81,13 +81,26 @@ int http_server_reload(struct http_server *s, char **ret_error)
         if (r < 0)
                 return r;
         pthread_mutex_lock(&s->lock);
-        old->secrets = s->secrets;
-        old->generation = s->generation++;
-        list_push_back(&s->retired, &old->node);
-        s->secrets = TAKE_PTR(fresh);
-        old = NULL;
+        r = is_forced ? 0 : http_secrets_check_renewal(s->secrets, fresh, host, ret_error);
+        if (r == 0) {
+                old->secrets = s->secrets;
+                old->generation = s->generation++;
+                list_push_back(&s->retired, &old->node);
+                s->secrets = TAKE_PTR(fresh);
+                old = NULL;
+        }
         pthread_mutex_unlock(&s->lock);
-        return 0;
+        return r;
+}
+
+int http_server_reload(struct http_server *s, char **ret_error)
+{
+        return reload(s, true, NULL, ret_error);
+}
+
+int http_server_renew(struct http_server *s, const char *host, char **ret_error)
+{
+        return reload(s, false, host, ret_error);
 }
 
 int64_t http_server_expiry_s(struct http_server *s)

@@ -7,8 +7,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/fs.h"
+#include "transport/own_certificate.h"
 
 #define FILE_BYTES  (256 * 1024)
 #define TOKEN_BYTES 4000 /* said in words below */
@@ -262,6 +264,32 @@ int64_t http_secrets_expiry_s(const struct http_secrets *s)
                 gnutls_x509_crt_deinit(certificate);
         }
         return earliest;
+}
+
+/* A set of enum certificate_fault. Without memory, the worst is assumed. */
+static unsigned faults_of(const struct http_secrets *s, const char *host)
+{
+        unsigned faults = http_secrets_expiry_s(s) < time(NULL) ? CERTIFICATE_EXPIRED : 0;
+        gnutls_x509_crt_t leaf;
+
+        if (s->n_chain == 0 || gnutls_pcert_export_x509((gnutls_pcert_st *)&s->chain[0], &leaf) < 0)
+                return faults;
+        if (gnutls_x509_crt_get_activation_time(leaf) > time(NULL))
+                faults |= CERTIFICATE_EARLY;
+        if (host && !gnutls_x509_crt_check_hostname(leaf, host))
+                faults |= CERTIFICATE_MISNAMED;
+        gnutls_x509_crt_deinit(leaf);
+        return faults;
+}
+
+int http_secrets_check_renewal(const struct http_secrets *old, const struct http_secrets *fresh,
+                               const char *host, char **ret_error)
+{
+        struct reason why;
+
+        return own_certificate_check_renewal(faults_of(old, host), faults_of(fresh, host), host, &why) < 0
+                       ? fail(-EINVAL, ret_error, "%s", why.text)
+                       : 0;
 }
 
 int http_secrets_present(const struct http_secrets *s, gnutls_session_t session, gnutls_pcert_st **ret_chain,

@@ -16,6 +16,9 @@ struct http_secrets *http_secrets_free(struct http_secrets *s); /* wipes what is
 DEFINE_FREEP(struct http_secrets, http_secrets_free)
 
 int64_t http_secrets_expiry_s(const struct http_secrets *s); /* the earliest of its chain, since 1970 */
+/* -EINVAL with a sentence if clients that accept @old would reject @fresh. @host may be NULL. */
+int http_secrets_check_renewal(const struct http_secrets *old, const struct http_secrets *fresh,
+                               const char *host, char **ret_error) must_check;
 /* For GnuTLS' certificate callback; the pointers live as long as @s. */
 int http_secrets_present(const struct http_secrets *s, gnutls_session_t session, gnutls_pcert_st **ret_chain,
                          unsigned *ret_n, gnutls_privkey_t *ret_key);

@@ -109,6 +109,9 @@ uint16_t http_server_port(const struct http_server *s);
 /* Read the files anew: new connections see the new ones. On failure the old ones stay, and *ret_error says
  * why. TLS as such is not switched on or off. [any thread] */
 int http_server_reload(struct http_server *s, char **ret_error) must_check;
+/* The same, but it also fails if the new certificate has worse dates, or has lost @host, which may be NULL.
+ */
+int http_server_renew(struct http_server *s, const char *host, char **ret_error) must_check;
 /* When the certificate chain in use expires, in seconds since 1970. [any thread] */
 int64_t http_server_expiry_s(struct http_server *s);
 

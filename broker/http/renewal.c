@@ -33,12 +33,16 @@ void renewal_check(struct renewal *r, const struct http_files *files, struct htt
 
         /* Noted first: what changes while the files are read is seen the next time. */
         renewal_begin(r, files);
-        if (memcmp(&before, r, sizeof(before)) == 0)
+        const bool has_changed = memcmp(before.marks, r->marks, sizeof(r->marks)) != 0;
+
+        /* A certificate can become valid, or a file readable, without changing. */
+        if (!has_changed && !r->is_refused)
                 return;
-        if (http_server_reload(server, &error) < 0)
-                slog_error("certificate-refused", error ? error : "out of memory",
-                           SL_STR("listener", files->prefix));
-        else
+        r->is_refused = http_server_renew(server, r->host[0] ? r->host : NULL, &error) < 0;
+        if (!r->is_refused)
                 slog_notice("certificate-renewed", "reloaded the certificate for new connections",
                             SL_STR("listener", files->prefix));
+        else if (has_changed)
+                slog_error("certificate-refused", error ? error : "out of memory",
+                           SL_STR("listener", files->prefix));
 }

@@ -13,9 +13,11 @@ struct renewal {
                 uint64_t inode;
                 int64_t modified_ns;
         } marks[RENEWAL_FILES];
+        char host[256]; /* that clients expect in the certificate; "": unknown */
+        bool is_refused;
 };
 
 /* Before the listener reads them. */
 void renewal_begin(struct renewal *r, const struct http_files *files);
-/* Now and then. What is wrong is logged, and the certificate from before stays. */
+/* Now and then. What is wrong is logged once, and the certificate from before stays while that lasts. */
 void renewal_check(struct renewal *r, const struct http_files *files, struct http_server *server);

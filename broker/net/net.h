@@ -158,6 +158,7 @@ void net_request_yield(struct net_request *r, void (*fn)(void *userdata), void *
 /* [the thread that handles @r] Hand on no later request of its connection until @r is yielded or answered.
  * false: memory for requests is too short to keep one waiting. */
 bool net_request_suspend(struct net_request *r) must_check;
+void net_request_hold(struct net_request *r); /* the same, also when memory is short */
 /* [the thread that handles @r] Until it is answered, @r stands for @bytes of work that all connections share.
  * Beyond a limit of at most max_pending_bytes, a connection with much of that work is not read (pending.c).
  */

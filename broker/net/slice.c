@@ -69,14 +69,19 @@ void conn_handle(struct net_conn *c, struct net_request *r, int64_t now_us)
 
 /* --- yielded requests --- */
 
-bool net_request_suspend(struct net_request *r)
+void net_request_hold(struct net_request *r)
 {
         assert(!r->suspended);
+        r->suspended = true;
+        (void)atomic_fetch_add(&r->conn->n_suspended, 1);
+}
+
+bool net_request_suspend(struct net_request *r)
+{
         /* Its frame could otherwise keep the requests of other connections waiting for memory. */
         if (budget_short_of_requests(&r->conn->server->budget))
                 return false;
-        r->suspended = true;
-        (void)atomic_fetch_add(&r->conn->n_suspended, 1);
+        net_request_hold(r);
         return true;
 }
 

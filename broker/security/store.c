@@ -29,6 +29,8 @@ struct security_store {
         uint64_t users_clock, quotas_clock;   /* the same */
         int users_error, quotas_error;        /* of the last load */
         int64_t kept_up_ms;
+        int64_t confirmed_us; /* earlier confirmations share the result of the last one */
+        int confirmation_error;
         size_t n_unenforced[N_QUOTA_KINDS]; /* as last logged */
         _Atomic bool running, ready, has_quotas;
         _Atomic uint32_t acl_version, users_version;
@@ -337,6 +339,30 @@ void security_store_submit(struct security_request *q)
 {
         q->task = (struct loop_task){.fn = serve, .userdata = q};
         loop_post_task(q->store->loop, &q->task);
+}
+
+static void confirm(void *userdata)
+{
+        const struct security_confirmation *c = userdata;
+        struct security_store *s = c->store;
+
+        if (s->running && c->submitted_us >= s->confirmed_us) {
+                const int64_t began_us = clock_mono_us();
+
+                s->confirmation_error = mirror_sync(s->mirror, &(struct mirror_sync){})
+                                                ?: load(s, MIRROR_CLIENTS, reload_clients, &s->clients_loaded, false)
+                                                ?: load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded, false);
+                /* Those that have waited behind a failure need not wait for another one. */
+                s->confirmed_us = s->confirmation_error < 0 ? clock_mono_us() : began_us;
+        }
+        c->done(s->running ? s->confirmation_error : -ECANCELED, c->userdata);
+}
+
+void security_store_confirm(struct security_confirmation *c)
+{
+        c->submitted_us = clock_mono_us();
+        c->task = (struct loop_task){.fn = confirm, .userdata = c};
+        loop_post_task(c->store->loop, &c->task);
 }
 
 int security_store_new(struct zk *z, struct mirror *m, const struct security_options *o,

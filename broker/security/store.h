@@ -50,3 +50,15 @@ struct security_request { /* of the ACL, SCRAM credential or quota APIs */
 };
 
 void security_store_submit(struct security_request *q);
+
+struct security_confirmation {
+        struct security_store *store;
+        void (*done)(int r,
+                     void *userdata); /* once, on the store's thread; r < 0: the copy may be outdated */
+        void *userdata;
+        int64_t submitted_us;
+        struct loop_task task;
+};
+
+/* Puts into force every change that ZooKeeper had stored before this call. */
+void security_store_confirm(struct security_confirmation *c);

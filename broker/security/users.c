@@ -169,15 +169,16 @@ struct user_change {
         char credential[N_SASL_MECHANISMS][SCRAM_TEXT_SIZE]; /* "": delete it */
 };
 
+/* Whatever the mechanism: a command changes both in separate requests, and must not be left half done. */
 static bool locks_out(struct alter_user_scram_credentials_request_upsertion u,
                       const struct scram_account *own)
 {
         uint8_t salted[SCRAM_KEY_MAX_BYTES];
 
-        if (!own || u.mechanism != (int8_t)own->mechanism || !wire_str_equal(u.name, own->user))
+        if (!own || !wire_str_equal(u.name, own->user))
                 return false;
-        return u.salt.len < 0 || (size_t)u.salted_password.len != scram_key_bytes(own->mechanism) ||
-               scram_salt_password(own->mechanism, own->password, u.salt, u.iterations, salted) < 0 ||
+        return u.salt.len < 0 || (size_t)u.salted_password.len != scram_key_bytes(u.mechanism) ||
+               scram_salt_password(u.mechanism, own->password, u.salt, u.iterations, salted) < 0 ||
                memcmp(salted, u.salted_password.data, (size_t)u.salted_password.len) != 0;
 }
 
@@ -201,9 +202,8 @@ static int16_t plan(struct alter_user_scram_credentials_request_upsertion u, con
                                 scram_format((enum sasl_mechanism)u.mechanism, u.salt, u.salted_password,
                                              u.iterations, c->credential[u.mechanism]) < 0))
                 return KAFKA_UNACCEPTABLE_CREDENTIAL;
-        *ret_message =
-                wire_str("the brokers log in to each other with this credential, so replication would stop: "
-                         "first give them another user in sasl.jaas.config");
+        *ret_message = wire_str("the brokers log in to each other as this user, so replication would stop: "
+                                "first give them another user in sasl.jaas.config");
         return locks_out(u, own) ? KAFKA_UNACCEPTABLE_CREDENTIAL : KAFKA_NONE;
 }
 

@@ -453,7 +453,7 @@ static int listen_for_admin(struct server *s, int max_connections, char **ret_er
                                                .files = admin_files(c)},
                       &s->admin, ret_error);
         if (r == 0 && c->admin_tls_cert_file[0])
-                r = admin_watch_certificate(s->admin, s->control_loop);
+                r = admin_watch_certificate(s->admin, told.host, s->control_loop);
         if (r < 0)
                 return r;
         (void)snprintf(s->admin_endpoint, sizeof(s->admin_endpoint),

@@ -70,3 +70,9 @@ int own_certificate_explain(unsigned faults, const char *host, struct reason *wh
                         why, "the certificate or its issuer is not valid yet; wait, or check the clocks");
         return 0;
 }
+
+int own_certificate_check_renewal(unsigned known, unsigned fresh, const char *host, struct reason *why)
+{
+        /* Nothing is worse than an expired certificate. Peers evidently tolerate the other known faults. */
+        return known & CERTIFICATE_EXPIRED ? 0 : own_certificate_explain(fresh & ~known, host, why);
+}

@@ -19,3 +19,6 @@ unsigned own_certificate_faults(gnutls_certificate_credentials_t own, const char
 
 /* Returns 0 if there are no @faults. Otherwise describes one with its fix, and returns -EINVAL. */
 int own_certificate_explain(unsigned faults, const char *host, struct reason *why) must_check;
+/* The same for the faults that a renewal would add to those of the certificate in use. */
+int own_certificate_check_renewal(unsigned known, unsigned fresh, const char *host, struct reason *why)
+        must_check;

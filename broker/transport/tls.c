@@ -125,12 +125,7 @@ int tls_context_check(struct tls_context *c, const struct tls_demands *d, struct
 static int check_renewal(struct tls_context *c, const struct credentials *fresh, const struct tls_demands *d,
                          struct reason *why)
 {
-        unsigned known = current_faults(c, d);
-
-        /* Nothing is worse than an expired certificate. Peers evidently tolerate the other known faults. */
-        if (known & CERTIFICATE_EXPIRED)
-                return 0;
-        return own_certificate_explain(faults_of(c, fresh, d) & ~known, d->host, why);
+        return own_certificate_check_renewal(current_faults(c, d), faults_of(c, fresh, d), d->host, why);
 }
 
 static int replace_credentials(struct tls_context *c, const struct tls_demands *d, struct reason *why)

@@ -132,11 +132,26 @@ class AdminTls(ClusterCase):
         self.assertIn("admin.tls.key.file", r.stderr)
         self.assertIn("No such file", r.stderr)
 
-    def test_a_renewed_certificate_needs_no_signal(self):
-        b, (cert, key) = self.cluster[1], self.cluster.ca.issue("in-a-month", days=30)
-        for old, new in zip(self.cluster.server, (cert, key), strict=True):
+    def renew(self, name, **properties):
+        pair = self.cluster.ca.issue(name, **properties)
+        for old, new in zip(self.cluster.server, pair, strict=True):
             old.write_bytes(new.read_bytes())
-        c.wait_for("it is served", lambda: ssl.get_server_certificate(("127.0.0.1", b.admin_port)) == cert.read_text())
+        return pair[0].read_text()
+
+    def test_a_renewed_certificate_needs_no_signal_unless_clients_would_reject_it(self):
+        def served():
+            return ssl.get_server_certificate(("127.0.0.1", b.admin_port))
+
+        b = self.cluster[1]
+        before = served()
+        for why, properties in (("lacks the advertised host", {"names": "DNS:other.example"}),
+                                ("has expired", {"starts_in_s": -5 * 86400}),
+                                ("is not valid yet", {"starts_in_s": 3600})):
+            self.renew("unfit", **properties)
+            c.wait_for(f"it logs that it {why}", lambda why=why: why in b.log)
+            self.assertEqual(served(), before)
+        cert = self.renew("in-a-month", days=30)
+        c.wait_for("it is served", lambda: served() == cert)
         expiry = re.search(rb'expiry_timestamp_seconds{listener="admin.listener"} (.*)', self.ask(b, "GET", "/metrics")[1])
         self.assertAlmostEqual(float(expiry[1]), time.time() + 30 * 86400, delta=3600)
 

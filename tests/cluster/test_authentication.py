@@ -81,7 +81,8 @@ class Logins(ClusterCase):
         (self.dir / "other").write_text("another password")
         for command in ("delete", "broker"), ("set", "broker", "--password-file", self.dir / "other"):
             self.assertIn("replication would stop", self.cluster.client("users", *command).stderr)
-        self.assertEqual(self.attempt(self.cluster.login("broker", "SCRAM-SHA-512")), "")
+        for mechanism in ("SCRAM-SHA-256", "SCRAM-SHA-512"):
+            self.assertEqual(self.attempt(self.cluster.login("broker", mechanism)), "")
         self.cluster.set_user("broker")
 
     def test_a_user_deletes_all_its_own_credentials(self):

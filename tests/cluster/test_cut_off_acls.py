@@ -1,14 +1,17 @@
 """A broker that is cut off from ZooKeeper misses revocations, so its ACLs must not let a client change the cluster."""
 
 import contextlib
+import types
 import unittest
 
 import cluster as c
-from admin_requests import Connection, error_codes, new_setting, new_topics
+import kafka_wire as k
+from admin_requests import Connection, credential, error_codes, frame, new_setting, new_topics, quota, read_acl
 from harness import ClusterCase
+from secure_cluster import SecureCluster, password
 from tcp_proxy import Proxy
 
-NOT_CONTROLLER = 41
+TOPIC_DENIED, CLUSTER_DENIED, NOT_CONTROLLER = 29, 31, 41
 
 
 class Tunnelled(c.Cluster):
@@ -39,6 +42,58 @@ class CutOff(ClusterCase):
                           ("IncrementalAlterConfigs", new_setting(["orders"], "retention.ms", 1)),
                           ("DeleteTopics", {"TopicNames": ["orders"], "TimeoutMs": 5000})):
             self.assertEqual(error_codes(link.ask(api, **body)), {NOT_CONTROLLER}, api)
+
+
+class SecureTunnelled(Tunnelled, SecureCluster):
+    pass
+
+
+class Revoked(ClusterCase):
+    brokers, sidecars, cluster_class = 2, False, SecureTunnelled
+    config = {"zookeeper.session.timeout.ms": 40000}
+    CHANGES = {"CreateAcls": {"Creations": [read_acl("orders", "alice")]},
+               "AlterUserScramCredentials": {"Upsertions": [credential("mallory")], "Deletions": []},
+               "AlterClientQuotas": {"Entries": [quota("alice", 1e9)], "ValidateOnly": False},
+               "IncrementalAlterConfigs": new_setting(["orders"], "retention.ms", 1),
+               "CreateTopics": new_topics(["mine"]),
+               "DeleteTopics": {"TopicNames": ["orders"], "TimeoutMs": 5000}}
+
+    def log_in(self, broker):
+        listener = types.SimpleNamespace(address=self.cluster.addresses[broker.id]["SASL_PLAINTEXT"])
+        link = self.enterContext(contextlib.closing(Connection(listener)))
+        link.exchange(k.frame(17, 1, k.string("PLAIN")))
+        link.exchange(k.frame(36, 0, k.data(f"\0alice\0{password('alice')}".encode())))
+        return link
+
+    def send_after_a_revocation(self):
+        """Returns the cut link, and the connections on which the changes wait."""
+        controller = self.cluster.controller()
+        other = next(b for b in self.cluster.brokers if b is not controller)
+        rights = "--principal", "User:alice", "--operation", "All", "--cluster", "--topic", "*"
+        self.cluster.must("acls", "add", *rights, "--bootstrap", controller.address)
+        self.log_in(other).must("CreateTopics", **new_topics([self._testMethodName]))
+        links = {api: self.log_in(other) for api in self.CHANGES}
+        tunnel = self.cluster.tunnels[other.id]
+        tunnel.cut()
+        self.addCleanup(c.wait_for, "it is connected", lambda: other.try_get("/v1/broker")["lease_valid"])
+        self.addCleanup(tunnel.set, "pass")
+        self.cluster.must("acls", "remove", *rights, "--bootstrap", controller.address)
+        for api, body in self.CHANGES.items():
+            links[api].socket.sendall(frame(api, **body))
+        return tunnel, links
+
+    def errors(self, links):
+        return {api: error_codes(link.response(api)) for api, link in links.items()}
+
+    def test_changes_are_denied_when_the_link_returns(self):
+        tunnel, links = self.send_after_a_revocation()
+        tunnel.set("pass")
+        for api, errors in self.errors(links).items():
+            self.assertIn(errors, ({TOPIC_DENIED}, {CLUSTER_DENIED}, {NOT_CONTROLLER}), api)
+
+    def test_changes_are_to_be_repeated_while_it_stays_cut(self):
+        _, links = self.send_after_a_revocation()
+        self.assertEqual(self.errors(links), {api: {NOT_CONTROLLER} for api in links})
 
 
 if __name__ == "__main__":

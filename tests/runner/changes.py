@@ -30,6 +30,7 @@ COVERAGE = {
         + cluster("basics authentication idle java_rules resource_limits waiting"),
     "broker/auth/* broker/security/*":
         unit("broker/security client/* fuzz/security") + cluster("authentication authorization securing"),
+    "broker/api/rights_check* broker/api/to_controller* broker/security/store*": cluster("cut_off_acls"),
     "broker/security/* broker/api/throttle* broker/net/mute.c sidecar/cli/topics/*quotas* sidecar/*/cmd_configs.c":
         unit("broker/quota_core") + cluster("quotas"),
     "broker/principal/* broker/transport/subject* broker/api/session*":

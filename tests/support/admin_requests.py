@@ -52,8 +52,12 @@ class Connection:
         self.socket.sendall(request)
         return self.receive()
 
+    def response(self, api):
+        return parse_response(api, VERSIONS[api], self.receive())
+
     def ask(self, api, **body):
-        return parse_response(api, VERSIONS[api], self.exchange(frame(api, **body)))
+        self.socket.sendall(frame(api, **body))
+        return self.response(api)
 
     def must(self, api, **body):
         """Retries what a client would."""

@@ -1,0 +1,76 @@
+#include "api/rights_check.h"
+
+#include <assert.h>
+
+#include "api/guards.h"
+#include "api/session.h"
+
+static bool changes_cluster(int16_t key)
+{
+        switch (key) {
+        case KEY_CREATE_TOPICS:
+        case KEY_DELETE_TOPICS:
+        case KEY_CREATE_PARTITIONS:
+        case KEY_ELECT_LEADERS:
+        case KEY_ALTER_PARTITION_REASSIGNMENTS:
+        case KEY_ALTER_CONFIGS:
+        case KEY_INCREMENTAL_ALTER_CONFIGS:
+        case KEY_CREATE_ACLS:
+        case KEY_DELETE_ACLS:
+        case KEY_ALTER_CLIENT_QUOTAS:
+        case KEY_ALTER_USER_SCRAM_CREDENTIALS:
+                return true;
+        default:
+                return false;
+        }
+}
+
+static void resume(void *userdata)
+{
+        struct net_request *net = userdata;
+        const struct api_session *s = *net->session;
+
+        if (net_request_abandoned(net))
+                net_request_abort(net);
+        else
+                api_on_request(net, s->rights.api);
+}
+
+static void on_confirmed(int r, void *userdata)
+{
+        struct net_request *net = userdata;
+        struct api_session *s = *net->session;
+
+        assert(s->rights.state == RIGHTS_UNCHECKED);
+        s->rights.state = r < 0 ? RIGHTS_UNKNOWN : RIGHTS_CURRENT;
+        net_request_yield(net, resume, net);
+}
+
+bool rights_check_defers(struct api *a, struct net_request *net, int16_t key)
+{
+        struct api_session *s = *net->session;
+
+        if (!changes_cluster(key) || s->rights.state != RIGHTS_UNCHECKED)
+                return false;
+        /* Nothing in ZooKeeper can take this user's rights away. */
+        if (s->unrestricted && !(SASL_SCRAM_BITS & 1U << s->mechanism))
+                return false;
+        s->rights = (struct rights_check){
+                .api = a, .confirmation = {.store = a->env.security, .done = on_confirmed, .userdata = net}};
+        net_request_hold(net);
+        security_store_confirm(&s->rights.confirmation);
+        return true;
+}
+
+bool rights_check_passes(struct api_request *r)
+{
+        struct rights_check *c = &r->session->rights;
+
+        if (!changes_cluster(r->header.api_key))
+                return true;
+        const bool is_unknown = c->state == RIGHTS_UNKNOWN;
+
+        c->state = RIGHTS_UNCHECKED;
+        /* The error makes a client try again, and another broker may reach ZooKeeper. */
+        return !is_unknown || api_deny_items(r, KAFKA_NOT_CONTROLLER);
+}
