@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/dev: change it there.
-# sources: 8dbdfd172d218d8a
+# sources: 99097aaf9e020407
 ---
 apiVersion: v1
 automountServiceAccountToken: false

@@ -172,8 +172,7 @@ static void on_servers(struct zookeeper_turn *t, const struct turn_result *r)
                 return;
         }
         find_servers(t, r->object, pods);
-        /* The quorum does not count on it, and its replacement may be the repair. */
-        if (own < 0 || own >= SERVERS || !pods[own].ready || pods[own].terminating) {
+        if (own < 0 || own >= SERVERS || pods[own].terminating) {
                 allow(t, "");
                 return;
         }
@@ -183,6 +182,11 @@ static void on_servers(struct zookeeper_turn *t, const struct turn_result *r)
 
                 if (i == own || (pods[i].ready && !is_leaving))
                         continue;
+                /* The quorum does not count on it, and its replacement may be the repair. */
+                if (!pods[own].ready) {
+                        allow(t, "");
+                        return;
+                }
                 reason_format(&why,
                               "%s-%d is %s, so ZooKeeper would lose its quorum: retry when that pod is ready",
                               t->servers, (int)i, is_leaving ? "stopping" : "not ready");

@@ -1,8 +1,8 @@
 /* Whether a pod of the chart's ZooKeeper may be evicted or deleted. Pure.
  *
- * A ready server may stop only while the other two are ready, and any other server may always stop. On a
- * cordoned node, the eviction of a server also waits for that of the node's broker. All drains of nodes then
- * take the drain slot first and ZooKeeper's turn second, so no two can each hold what the other needs.
+ * A ready server may stop only while the other two are ready. While they are, an eviction from a cordoned
+ * node waits for that of the node's broker, whether or not the server is ready. All drains of nodes then take
+ * the drain slot first and ZooKeeper's turn second, so no two can each hold what the other needs.
  *
  * Every sidecar is a replica of the gate. They share a Lease that names the last pod that was allowed to
  * stop, because Kubernetes marks that pod as terminating only after the gate has responded.

@@ -172,6 +172,11 @@ class Contents(unittest.TestCase):
             for service in ("stepdown-brokers", "stepdown-bootstrap"):
                 self.assertTrue(find(documents, "Service", service)["spec"]["publishNotReadyAddresses"], (name, service))
 
+    def test_only_ready_pods_serve_the_gate(self):
+        """The webhook fails open, and a pod has its address long before its sidecar listens."""
+        gate = find(self.overlays["eviction-gate"], "Service", "stepdown-gate")
+        self.assertNotIn("publishNotReadyAddresses", gate["spec"])
+
     def test_a_new_template_deletes_no_pod_of_a_replicated_cluster(self):
         for name, documents in self.overlays.items():
             spec = find(documents, "StatefulSet", "stepdown")["spec"]

@@ -3,7 +3,7 @@ kind: Service
 metadata:
   name: stepdown-gate
 spec:
-  publishNotReadyAddresses: true  # a broker that was drained is not ready; its sidecar answers all the same
+  # Only ready pods: a call to one that is starting, or whose node is lost, would let a stop pass unchecked.
   selector:
     app.kubernetes.io/name: stepdown
     app.kubernetes.io/component: broker

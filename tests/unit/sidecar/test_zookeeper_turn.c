@@ -111,7 +111,10 @@ static void a_ready_server_stops_only_beside_two_ready_ones(void **)
                 {{.servers = "rrr", .broker = 'r', .is_cordoned = true}, "after the eviction of k-0"},
                 {{.servers = "rrr", .broker = 'u', .is_cordoned = true}, "after the eviction of k-0"},
                 {{.servers = "rrr", .broker = 't', .is_cordoned = true}, NULL},
-                {{.servers = "rur", .broker = 'r', .is_cordoned = true}, NULL},
+                {{.servers = "rur", .broker = 'r', .is_cordoned = true}, "after the eviction of k-0"},
+                {{.servers = "rur", .broker = 't', .is_cordoned = true}, NULL},
+                {{.servers = "uur", .broker = 'r', .is_cordoned = true}, NULL},
+                {{.servers = "rur", .broker = 'r', .is_cordoned = true, .is_deletion = true}, NULL},
                 {{.servers = "rrr", .broker = 'r', .is_cordoned = true, .is_deletion = true}, NULL},
         };
 

@@ -43,7 +43,7 @@ metadata:
   namespace: {{ quote $.Release.Namespace }}
   {{- include "stepdown.commonLabels" $ }}
 spec:
-  publishNotReadyAddresses: true
+  # Only ready pods: a call to one that is starting, or whose node is lost, would let a stop pass unchecked.
   selector: {{- include "stepdown.brokerLabels" . | nindent 4 }}
   ports:
     - {name: gate, port: 443, targetPort: 9443}
