@@ -55,10 +55,9 @@ bool rights_check_defers(struct api *a, struct net_request *net, int16_t key)
         /* Nothing in ZooKeeper can take this user's rights away. */
         if (s->unrestricted && !(SASL_SCRAM_BITS & 1U << s->mechanism))
                 return false;
-        s->rights = (struct rights_check){
-                .api = a, .confirmation = {.store = a->env.security, .done = on_confirmed, .userdata = net}};
+        s->rights = (struct rights_check){.api = a, .confirmation = {.done = on_confirmed, .userdata = net}};
         net_request_hold(net);
-        security_store_confirm(&s->rights.confirmation);
+        security_store_confirm(a->env.security, &s->rights.confirmation);
         return true;
 }
 

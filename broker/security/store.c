@@ -15,13 +15,14 @@
 #define RETRY_MS        1000
 #define KEEP_UP_MS      250
 #define DENIED_RETRY_MS 60000
+#define CONFIRM_MS      10000 /* outlasts an election in ZooKeeper */
 
 struct security_store {
         struct security_options o;
         struct zk *zk;
         struct zk_admin *admin;
         struct loop *loop;
-        struct loop_timer *timer;
+        struct loop_timer *timer, *confirm_timer;
         struct mirror *mirror;
         unsigned stale;                       /* the scopes to load, whatever their version */
         uint64_t acls_loaded, clients_loaded; /* versions of the mirror */
@@ -29,8 +30,6 @@ struct security_store {
         uint64_t users_clock, quotas_clock;   /* the same */
         int users_error, quotas_error;        /* of the last load */
         int64_t kept_up_ms;
-        int64_t confirmed_us; /* earlier confirmations share the result of the last one */
-        int confirmation_error;
         size_t n_unenforced[N_QUOTA_KINDS]; /* as last logged */
         _Atomic bool running, ready, has_quotas;
         _Atomic uint32_t acl_version, users_version;
@@ -39,6 +38,11 @@ struct security_store {
         bool acls_are_partial;
         json_t *users;
         json_t *deletions; /* by "MECHANISM NAME", the users_version that last deleted it */
+
+        pthread_mutex_t confirmations_lock; /* the members below */
+        struct list confirmations;
+        struct loop_task confirm_task;
+        bool is_confirm_posted;
 
         pthread_mutex_t quota_lock; /* the members below */
         struct quota_set quotas;
@@ -265,6 +269,70 @@ void security_store_on_connected(struct security_store *s)
         (void)!loop_post(s->loop, on_news, s);
 }
 
+static int catch_up(struct security_store *s)
+{
+        int r = s->running ? mirror_sync(s->mirror, &(struct mirror_sync){}) : -ECANCELED;
+
+        r = r ?: load(s, MIRROR_CLIENTS, reload_clients, &s->clients_loaded, false);
+        return r ?: load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded, false);
+}
+
+/* One round trip serves all that wait. */
+static void confirm_all(struct security_store *s)
+{
+        struct list waiting;
+
+        list_init(&waiting);
+        pthread_mutex_lock(&s->confirmations_lock);
+        list_splice_back(&waiting, &s->confirmations);
+        pthread_mutex_unlock(&s->confirmations_lock);
+        const int r = list_empty(&waiting) ? 0 : catch_up(s);
+
+        while (!list_empty(&waiting)) {
+                struct security_confirmation *c =
+                        list_entry(waiting.next, struct security_confirmation, link);
+
+                list_remove(&c->link);
+                if (r == 0 || !s->running || clock_mono_ms() >= c->deadline_ms) {
+                        c->done(r, c->userdata);
+                        continue;
+                }
+                pthread_mutex_lock(&s->confirmations_lock);
+                list_push_back(&s->confirmations, &c->link);
+                pthread_mutex_unlock(&s->confirmations_lock);
+                loop_timer_arm(s->confirm_timer, KEEP_UP_MS, 0);
+        }
+}
+
+static int on_confirm_timer(struct loop *, void *store)
+{
+        confirm_all(store);
+        return 0;
+}
+
+static void on_confirm_task(void *userdata)
+{
+        struct security_store *s = userdata;
+
+        pthread_mutex_lock(&s->confirmations_lock);
+        s->is_confirm_posted = false;
+        pthread_mutex_unlock(&s->confirmations_lock);
+        confirm_all(s);
+}
+
+void security_store_confirm(struct security_store *s, struct security_confirmation *c)
+{
+        c->deadline_ms = clock_mono_ms() + CONFIRM_MS;
+        pthread_mutex_lock(&s->confirmations_lock);
+        list_push_back(&s->confirmations, &c->link);
+        if (!s->is_confirm_posted) {
+                s->confirm_task = (struct loop_task){.fn = on_confirm_task, .userdata = s};
+                loop_post_task(s->loop, &s->confirm_task);
+        }
+        s->is_confirm_posted = true;
+        pthread_mutex_unlock(&s->confirmations_lock);
+}
+
 static void keep_up(void *userdata)
 {
         struct security_store *s = userdata;
@@ -272,6 +340,7 @@ static void keep_up(void *userdata)
         if (clock_mono_ms() - s->kept_up_ms < KEEP_UP_MS)
                 return;
         refresh(NULL, s);
+        confirm_all(s);
         s->kept_up_ms = clock_mono_ms();
 }
 
@@ -341,30 +410,6 @@ void security_store_submit(struct security_request *q)
         loop_post_task(q->store->loop, &q->task);
 }
 
-static void confirm(void *userdata)
-{
-        const struct security_confirmation *c = userdata;
-        struct security_store *s = c->store;
-
-        if (s->running && c->submitted_us >= s->confirmed_us) {
-                const int64_t began_us = clock_mono_us();
-
-                s->confirmation_error = mirror_sync(s->mirror, &(struct mirror_sync){})
-                                                ?: load(s, MIRROR_CLIENTS, reload_clients, &s->clients_loaded, false)
-                                                ?: load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded, false);
-                /* Those that have waited behind a failure need not wait for another one. */
-                s->confirmed_us = s->confirmation_error < 0 ? clock_mono_us() : began_us;
-        }
-        c->done(s->running ? s->confirmation_error : -ECANCELED, c->userdata);
-}
-
-void security_store_confirm(struct security_confirmation *c)
-{
-        c->submitted_us = clock_mono_us();
-        c->task = (struct loop_task){.fn = confirm, .userdata = c};
-        loop_post_task(c->store->loop, &c->task);
-}
-
 int security_store_new(struct zk *z, struct mirror *m, const struct security_options *o,
                        struct security_store **ret)
 {
@@ -378,14 +423,18 @@ int security_store_new(struct zk *z, struct mirror *m, const struct security_opt
                                      .mirror = m,
                                      .stale = MIRROR_ACLS | MIRROR_CLIENTS,
                                      .running = true,
+                                     .confirmations_lock = PTHREAD_MUTEX_INITIALIZER,
                                      .quota_lock = PTHREAD_MUTEX_INITIALIZER,
                                      .ready = !o->authorizes && !o->needs_users,
                                      .lock = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP};
+        list_init(&s->confirmations);
         r = zk_admin_attach(z, &s->admin);
         if (r == 0)
                 r = loop_new("security", &s->loop);
         if (r == 0)
                 r = loop_add_timer(s->loop, refresh, s, &s->timer);
+        if (r == 0)
+                r = loop_add_timer(s->loop, on_confirm_timer, s, &s->confirm_timer);
         if (r == 0)
                 r = loop_thread_start(s->loop);
         if (r == 0)
@@ -394,14 +443,17 @@ int security_store_new(struct zk *z, struct mirror *m, const struct security_opt
         return r;
 }
 
-static void stop_loop(void *loop)
+static void stop_loop(void *userdata)
 {
-        loop_stop(loop);
+        struct security_store *s = userdata;
+
+        confirm_all(s);
+        loop_stop(s->loop);
 }
 
 void security_store_stop(struct security_store *s)
 {
-        struct loop_task last = {.fn = stop_loop, .userdata = s->loop};
+        struct loop_task last = {.fn = stop_loop, .userdata = s};
 
         s->running = false;
         loop_post_task(s->loop, &last);

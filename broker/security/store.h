@@ -52,13 +52,12 @@ struct security_request { /* of the ACL, SCRAM credential or quota APIs */
 void security_store_submit(struct security_request *q);
 
 struct security_confirmation {
-        struct security_store *store;
         void (*done)(int r,
                      void *userdata); /* once, on the store's thread; r < 0: the copy may be outdated */
         void *userdata;
-        int64_t submitted_us;
-        struct loop_task task;
+        int64_t deadline_ms;
+        struct list link;
 };
 
-/* Puts into force every change that ZooKeeper had stored before this call. */
-void security_store_confirm(struct security_confirmation *c);
+/* Puts into force every change that ZooKeeper had stored before this call, also amid a batch. */
+void security_store_confirm(struct security_store *s, struct security_confirmation *c);

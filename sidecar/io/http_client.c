@@ -230,6 +230,10 @@ static int call_setup(struct http_call *call)
         if (c->who[WHO_CA]) {
                 SET(CURLOPT_CAINFO, c->who[WHO_CA]);
                 SET(CURLOPT_CAPATH, NULL); /* these, and not the system's as well */
+#if CURL_AT_LEAST_VERSION(7, 87, 0)
+                /* It would miss a new CA for a day. Some builds have no such cache. */
+                (void)curl_easy_setopt(call->easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+#endif
         } else if (portable_ca_file()) {
                 SET(CURLOPT_CAINFO, portable_ca_file());
         }

@@ -169,5 +169,23 @@ class AdminTls(ClusterCase):
         self.assertEqual(self.ask(b, "PUT", path, {"Authorization": "Bearer  another\t "})[0], 404)
 
 
+class NewAuthority(ClusterCase):
+    brokers, cluster_class = 1, TlsCluster
+
+    def test_a_running_sidecar_trusts_it(self):
+        broker, new = self.cluster[1], Authority(self.cluster.dir, "new-ca")
+        drain = "drain", "--wait", "--config", broker.dir / "sidecar.yaml"
+        self.assertEqual(self.cluster.client(*drain).returncode, 0)
+        broker.stop()
+        with self.cluster.ca.cert.open("a") as trusted:
+            trusted.write(new.cert.read_text())
+        self.cluster.tls.load_verify_locations(new.cert)
+        for old, renewed in zip(self.cluster.server, new.issue("renewed"), strict=True):
+            old.write_bytes(renewed.read_bytes())
+        broker.start()
+        r = self.cluster.client(*drain, "--json")
+        self.assertEqual(json.loads(r.stdout)["verdict"], "drained", r.stderr)
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -91,6 +91,16 @@ class Revoked(ClusterCase):
         for api, errors in self.errors(links).items():
             self.assertIn(errors, ({TOPIC_DENIED}, {CLUSTER_DENIED}, {NOT_CONTROLLER}), api)
 
+    def test_a_permitted_change_outlasts_a_short_cut(self):
+        controller = self.cluster.controller()
+        other = next(b for b in self.cluster.brokers if b is not controller)
+        self.cluster.allow("alice", "Create", "--topic", "patient")
+        link, tunnel = self.log_in(other), self.cluster.tunnels[other.id]
+        tunnel.cut()
+        link.socket.sendall(frame("CreateTopics", **new_topics(["patient"])))
+        tunnel.set("pass")
+        self.assertEqual(error_codes(link.response("CreateTopics")), set())
+
     def test_changes_are_to_be_repeated_while_it_stays_cut(self):
         _, links = self.send_after_a_revocation()
         self.assertEqual(self.errors(links), {api: {NOT_CONTROLLER} for api in links})
