@@ -108,6 +108,8 @@ class Changes(ZooKeeperCase):
             moved = self.values["zookeeper"] | {"nodeSelector": {"pool": "new"}}
             self.upgrade("--timeout=10s", check=False, zookeeper=moved)
             self.await_no_node(1)
+            plan = self.shell("manifests/roll streams --dry-run")
+            self.assertIn(f"would first replace the outdated pod {SERVERS[0]}", plan.stdout + plan.stderr)
             self.run_helm("rollback", "stepdown", "1", "--timeout=15m")
         self.assertRegex(self.roll_log(), "(?s)deleting the outdated pod stepdown-zookeeper-1.*replacing.*-2")
         self.assertEqual([self.server(i)["spec"].get("nodeSelector") for i in range(3)], [None] * 3)

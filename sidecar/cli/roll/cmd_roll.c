@@ -312,7 +312,7 @@ static int run_record(struct roll_options *given, const char *path, int *lock, s
         if (o->job && !o->dry_run)
                 return roll_job_run(&setup, run_with_probe_topic);
         if (!o->resume && !o->abort) {
-                r = o->statefulset && !o->dry_run && !o->brokers ? roll_job_renew_zookeeper(&setup) : CLI_OK;
+                r = o->statefulset && !o->brokers ? roll_job_renew_zookeeper(&setup) : CLI_OK;
                 r = r ?: roll_plan(o, &t.config, record);
                 if (r != CLI_OK || record->roll.n == 0)
                         return r;

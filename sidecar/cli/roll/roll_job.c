@@ -99,8 +99,16 @@ static enum job_wait renew_zookeeper(struct job *j)
         if (!kube_is_name(j->set.zookeeper))
                 return JOB_WAIT_NONE;
         text_copy(target.set, sizeof(target.set), j->set.zookeeper);
-        if (kube_find_pods(&target, &set, &pods, j->why.text) < 0 ||
-            roll_plan_delete_broken(&target, &set, &pods, j->why.text) < 0)
+        if (kube_find_pods(&target, &set, &pods, j->why.text) < 0)
+                return JOB_WAIT_API;
+        if (j->setup->options->dry_run) {
+                for (int32_t i = 0; i < pods.n; i++)
+                        if (strcmp(pods.items[i].revision, set.revision) != 0)
+                                (void)cli_fail(CLI_OK, "roll", "would first replace the outdated pod %s",
+                                               pods.items[i].name);
+                return JOB_WAIT_NONE;
+        }
+        if (roll_plan_delete_broken(&target, &set, &pods, j->why.text) < 0)
                 return JOB_WAIT_API;
         next = job_choose_server(&j->ensemble, &set, &pods, clock_mono_ms());
         /* A roll by hand may be the repair of a broker whose node also runs the missing server. */

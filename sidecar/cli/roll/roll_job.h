@@ -4,7 +4,7 @@
 #include "cli/roll/roll_run.h"
 
 /* For a roll without --job: replaces the outdated pods of the chart's ZooKeeper, if the StatefulSet names
- * one. Returns the exit status. */
+ * one. A dry run lists them. Returns the exit status. */
 int roll_job_renew_zookeeper(const struct roll_setup *setup);
 /* Plans the roll once nothing is in its way, and performs it with @run. Returns the exit status. */
 int roll_job_run(const struct roll_setup *setup, int (*run)(const struct roll_setup *setup));
