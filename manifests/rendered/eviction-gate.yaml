@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/eviction-gate: change it there.
-# sources: 99097aaf9e020407
+# sources: 708982fece8c7d66
 ---
 apiVersion: v1
 automountServiceAccountToken: false
@@ -111,6 +111,7 @@ spec:
   - name: gate
     port: 443
     targetPort: 9443
+  publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: broker
     app.kubernetes.io/name: stepdown

@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/plain: change it there.
-# sources: 99097aaf9e020407
+# sources: 708982fece8c7d66
 ---
 apiVersion: v1
 automountServiceAccountToken: false

@@ -172,10 +172,9 @@ class Contents(unittest.TestCase):
             for service in ("stepdown-brokers", "stepdown-bootstrap"):
                 self.assertTrue(find(documents, "Service", service)["spec"]["publishNotReadyAddresses"], (name, service))
 
-    def test_only_ready_pods_serve_the_gate(self):
-        """The webhook fails open, and a pod has its address long before its sidecar listens."""
+    def test_the_gate_outlasts_a_deletion_of_all_pods(self):
         gate = find(self.overlays["eviction-gate"], "Service", "stepdown-gate")
-        self.assertNotIn("publishNotReadyAddresses", gate["spec"])
+        self.assertTrue(gate["spec"]["publishNotReadyAddresses"])
 
     def test_a_new_template_deletes_no_pod_of_a_replicated_cluster(self):
         for name, documents in self.overlays.items():

@@ -3,7 +3,7 @@ kind: Service
 metadata:
   name: stepdown-gate
 spec:
-  # Only ready pods: a call to one that is starting, or whose node is lost, would let a stop pass unchecked.
+  publishNotReadyAddresses: true  # the sidecar of a drained or terminating broker still responds
   selector:
     app.kubernetes.io/name: stepdown
     app.kubernetes.io/component: broker

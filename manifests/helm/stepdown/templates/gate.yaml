@@ -43,7 +43,7 @@ metadata:
   namespace: {{ quote $.Release.Namespace }}
   {{- include "stepdown.commonLabels" $ }}
 spec:
-  # Only ready pods: a call to one that is starting, or whose node is lost, would let a stop pass unchecked.
+  publishNotReadyAddresses: true  # the sidecar of a drained or terminating broker still responds
   selector: {{- include "stepdown.brokerLabels" . | nindent 4 }}
   ports:
     - {name: gate, port: 443, targetPort: 9443}
