@@ -5,6 +5,7 @@
 #include "api/guards.h"
 #include "api/session.h"
 
+/* The security thread makes this check itself for ACLs, users and quotas, just before it writes. */
 static bool changes_cluster(int16_t key)
 {
         switch (key) {
@@ -15,10 +16,9 @@ static bool changes_cluster(int16_t key)
         case KEY_ALTER_PARTITION_REASSIGNMENTS:
         case KEY_ALTER_CONFIGS:
         case KEY_INCREMENTAL_ALTER_CONFIGS:
-        case KEY_CREATE_ACLS:
-        case KEY_DELETE_ACLS:
-        case KEY_ALTER_CLIENT_QUOTAS:
-        case KEY_ALTER_USER_SCRAM_CREDENTIALS:
+        case KEY_DELETE_RECORDS:
+        case KEY_DELETE_GROUPS:
+        case KEY_OFFSET_DELETE:
                 return true;
         default:
                 return false;
@@ -50,10 +50,7 @@ bool rights_check_defers(struct api *a, struct net_request *net, int16_t key)
 {
         struct api_session *s = *net->session;
 
-        if (!changes_cluster(key) || s->rights.state != RIGHTS_UNCHECKED)
-                return false;
-        /* Nothing in ZooKeeper can take this user's rights away. */
-        if (s->unrestricted && !(SASL_SCRAM_BITS & 1U << s->mechanism))
+        if (!changes_cluster(key) || s->rights.state != RIGHTS_UNCHECKED || !session_is_revocable(s))
                 return false;
         s->rights = (struct rights_check){.api = a, .confirmation = {.done = on_confirmed, .userdata = net}};
         net_request_hold(net);
@@ -70,6 +67,8 @@ bool rights_check_passes(struct api_request *r)
         const bool is_unknown = c->state == RIGHTS_UNKNOWN;
 
         c->state = RIGHTS_UNCHECKED;
-        /* The error makes a client try again, and another broker may reach ZooKeeper. */
-        return !is_unknown || api_deny_items(r, KAFKA_NOT_CONTROLLER);
+        /* Either error makes a client try again, and another broker may reach ZooKeeper. */
+        return !is_unknown ||
+               api_deny_items(r, r->handler->when == API_ON_CONTROLLER ? KAFKA_NOT_CONTROLLER
+                                                                       : KAFKA_REQUEST_TIMED_OUT);
 }

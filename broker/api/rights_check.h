@@ -1,5 +1,5 @@
-/* A request that changes the cluster is authorized only by ACLs and credentials that ZooKeeper has confirmed
- * after its arrival. With an outdated copy, a user could undo its own revocation. */
+/* A request that changes the cluster or deletes data is authorized only by ACLs and credentials that
+ * ZooKeeper has confirmed after its arrival, because this broker may have missed a revocation. */
 #pragma once
 
 #include "api/request.h"

@@ -1,31 +1,51 @@
 /* The ACL, SCRAM credential and quota APIs, which any broker serves on its security thread. */
 #include "api/guards.h"
 
+#include "api/session.h"
 #include "group/successors.h"
 #include "security/store.h"
 #include "wire/create_acls.h"
 
+struct submission {
+        struct security_request request;
+        struct api_request *r;
+        uint32_t users_version; /* under which its user was last found */
+};
+
 static void on_done(const void *response, void *userdata)
 {
-        api_reply(userdata, response);
+        api_reply(((struct submission *)userdata)->r, response);
+}
+
+static bool is_permitted(void *userdata)
+{
+        const struct submission *s = userdata;
+
+        return api_authorize(s->r, s->r->handler->operation, THE_CLUSTER) &&
+               !session_was_deleted(s->r->session, s->users_version);
 }
 
 void api_handle_security(struct api_request *r)
 {
-        struct security_request *q = arena_alloc(&r->arena, 1, sizeof(*q));
+        const bool writes = r->handler->operation == ACL_ALTER || r->handler->operation == ACL_ALTER_CONFIGS;
+        struct submission *s = arena_alloc(&r->arena, 1, sizeof(*s));
         void *res = api_response_new(r);
 
-        if (!q || !res || !r->api->env.security) {
+        if (!s || !res || !r->api->env.security) {
                 api_abort(r);
                 return;
         }
-        *q = (struct security_request){.key = r->header.api_key,
-                                       .body = r->body,
-                                       .response = res,
-                                       .done = on_done,
-                                       .userdata = r,
-                                       .store = r->api->env.security};
-        security_store_submit(q);
+        *s = (struct submission){
+                .request = {.key = r->header.api_key,
+                            .body = r->body,
+                            .response = res,
+                            .done = on_done,
+                            .is_permitted = writes && session_is_revocable(r->session) ? is_permitted : NULL,
+                            .userdata = s,
+                            .store = r->api->env.security},
+                .r = r,
+                .users_version = r->session->users_version};
+        security_store_submit(&s->request);
 }
 
 static bool creates_two_phase_commit(const struct api_request *r)

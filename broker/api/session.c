@@ -236,16 +236,39 @@ bool session_begin(struct api *a, struct net_request *net)
         return false;
 }
 
+/* NULL unless it has logged in with SCRAM. */
+static struct security_store *store_of_user(const struct api_session *s)
+{
+        return SASL_SCRAM_BITS & 1U << s->mechanism ? s->users.userdata : NULL;
+}
+
+static const char *user_of(const struct api_session *s)
+{
+        return s->identity.principal.data + strlen("User:");
+}
+
+bool session_is_revocable(const struct api_session *s)
+{
+        struct security_store *store = store_of_user(s);
+
+        return !s->unrestricted || (store && !security_store_is_own_account(store, user_of(s), s->mechanism));
+}
+
+bool session_was_deleted(const struct api_session *s, uint32_t users_version)
+{
+        struct security_store *store = store_of_user(s);
+
+        return store && security_store_has_deleted(store, user_of(s), s->mechanism, users_version);
+}
+
 static bool is_deleted(struct api_session *s)
 {
-        struct security_store *store = s->users.userdata;
-        uint32_t version =
-                store && (SASL_SCRAM_BITS & 1U << s->mechanism) ? security_store_users_version(store) : 0;
+        struct security_store *store = store_of_user(s);
+        uint32_t version = store ? security_store_users_version(store) : 0;
 
         if (version == s->users_version)
                 return false;
-        if (security_store_has_deleted(store, s->identity.principal.data + strlen("User:"), s->mechanism,
-                                       s->users_version))
+        if (session_was_deleted(s, s->users_version))
                 return true;
         s->users_version = version;
         return false;

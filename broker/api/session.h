@@ -35,6 +35,10 @@ struct api_session {
 bool session_begin(struct api *a, struct net_request *net);
 /* Why the connection may not send this API now; NULL if it may. */
 const char *session_objection(const struct net_request *net, int16_t key);
+/* [any thread] Whether a change in ZooKeeper can take rights from the connection's user. */
+bool session_is_revocable(const struct api_session *s);
+/* [any thread] Whether its SCRAM credential was deleted after that version of the users. */
+bool session_was_deleted(const struct api_session *s, uint32_t users_version);
 void session_metrics_register(void);
 
 void api_handle_sasl_handshake(struct api_request *r);

@@ -44,21 +44,21 @@ static int apply(const struct acl_source *from, struct buf *list, bool present, 
         for (size_t first = 0, end = 0; first < n;) {
                 struct acl_change patterns[RECORDS_AT_ONCE];
                 int results[RECORDS_AT_ONCE];
+                const int error = from->error ?: record_may_write(from->keep_up);
                 size_t count = 0;
 
                 for (; count < RECORDS_AT_ONCE && end < n; count++) {
                         patterns[count] = (struct acl_change){acls + end, 0, present};
                         for (; end < n && by_resource(patterns[count].acls, acls + end) == 0; end++)
                                 patterns[count].n++;
-                        results[count] = from->error;
+                        results[count] = error;
                 }
-                if (from->error == 0)
+                if (error == 0)
                         acls_change(from->z, patterns, count, results);
                 for (size_t k = 0; k < count; k++)
                         for (size_t i = 0; i < patterns[k].n; i++, first++)
                                 *changes[first].error_code =
                                         record_error(results[k], changes[first].error_message);
-                from->keep_up.fn(from->keep_up.userdata);
         }
         return 0;
 }

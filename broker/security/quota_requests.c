@@ -228,10 +228,8 @@ int quotas_alter(struct zk_admin *z, struct between_writes keep_up,
                 out->error_message = wire_str(problem);
                 if (!problem)
                         out->error_code =
-                                record_error(req->validate_only ? 0 : quota_store(z, &entity, change),
+                                record_error(req->validate_only ? 0 : record_may_write(keep_up) ?: quota_store(z, &entity, change),
                                              &out->error_message);
-                if (keep_up.fn)
-                        keep_up.fn(keep_up.userdata);
         }
         return r;
 }

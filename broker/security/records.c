@@ -142,6 +142,7 @@ int16_t record_error(int r, struct wire_str *ret_message)
                 {-EPERM, KAFKA_UNKNOWN_SERVER_ERROR,
                  "a znode ACL denies access; check zookeeper.digest.file, or STEPDOWN_ZOOKEEPER_DIGEST_FILE "
                  "for a command with --zookeeper"},
+                {-EACCES, KAFKA_CLUSTER_AUTHORIZATION_FAILED, "the user has lost the right to this change"},
                 {-ENOENT, KAFKA_UNKNOWN_SERVER_ERROR, "the ZooKeeper chroot does not exist; create it first"},
                 {-EIO, KAFKA_REQUEST_TIMED_OUT, "ZooKeeper did not complete the request; retry"},
         };

@@ -16,11 +16,17 @@ struct records {
         size_t n;
 };
 
-/* Called between two writes of a request, so that a long one delays no revocation. `fn` may be NULL. */
+/* Called before each write of a request, so that a long one neither delays a revocation nor outlasts that of
+ * its own sender. An error becomes the result of the write. `fn` may be NULL. */
 struct between_writes {
-        void (*fn)(void *userdata);
+        int (*fn)(void *userdata);
         void *userdata;
 };
+
+static inline int record_may_write(struct between_writes b)
+{
+        return b.fn ? b.fn(b.userdata) : 0;
+}
 
 struct records_source {
         struct zk_admin *z; /* used only without a cache */

@@ -30,6 +30,7 @@ struct security_store {
         uint64_t users_clock, quotas_clock;   /* the same */
         int users_error, quotas_error;        /* of the last load */
         int64_t kept_up_ms;
+        int sync_error;                     /* before the request that is being served */
         size_t n_unenforced[N_QUOTA_KINDS]; /* as last logged */
         _Atomic bool running, ready, has_quotas;
         _Atomic uint32_t acl_version, users_version;
@@ -333,24 +334,25 @@ void security_store_confirm(struct security_store *s, struct security_confirmati
         pthread_mutex_unlock(&s->confirmations_lock);
 }
 
-static void keep_up(void *userdata)
+static int keep_up(void *userdata)
 {
-        struct security_store *s = userdata;
+        const struct security_request *q = userdata;
+        struct security_store *s = q->store;
 
-        if (clock_mono_ms() - s->kept_up_ms < KEEP_UP_MS)
-                return;
-        refresh(NULL, s);
-        confirm_all(s);
-        s->kept_up_ms = clock_mono_ms();
+        if (clock_mono_ms() - s->kept_up_ms >= KEEP_UP_MS) {
+                refresh(NULL, s);
+                confirm_all(s);
+                s->kept_up_ms = clock_mono_ms();
+        }
+        return s->sync_error ?: !q->is_permitted || q->is_permitted(q->userdata) ? 0 : -EACCES;
 }
 
 static int answer_acls(struct security_store *s, struct security_request *q, struct arena *scratch)
 {
-        struct acl_source from = {.z = s->admin, .set = &s->acls, .keep_up = {keep_up, s}};
+        struct acl_source from = {.z = s->admin, .set = &s->acls, .keep_up = {keep_up, q}};
 
         /* A client must see what it has just written through another broker. */
-        from.error = load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded, true);
-        s->kept_up_ms = clock_mono_ms();
+        from.error = s->sync_error ?: load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded, !q->is_permitted);
         if (q->key == KEY_DESCRIBE_ACLS)
                 return acls_describe(&from, q->body, scratch, q->response);
         return q->key == KEY_CREATE_ACLS ? acls_create(&from, q->body, scratch, q->response)
@@ -359,6 +361,9 @@ static int answer_acls(struct security_store *s, struct security_request *q, str
 
 static int answer(struct security_store *s, struct security_request *q, struct arena *scratch)
 {
+        /* The request may have waited, here or for ZooKeeper, since it was authorized. */
+        s->sync_error = q->is_permitted ? catch_up(s) : 0;
+        s->kept_up_ms = clock_mono_ms();
         /* As for ACLs. A failure is left in the store. */
         if (q->key == KEY_DESCRIBE_USER_SCRAM_CREDENTIALS || q->key == KEY_DESCRIBE_CLIENT_QUOTAS)
                 (void)load(s, MIRROR_CLIENTS, reload_clients, &s->clients_loaded, true);
@@ -372,10 +377,10 @@ static int answer(struct security_store *s, struct security_request *q, struct a
         case KEY_DESCRIBE_CLIENT_QUOTAS:
                 return quotas_describe(&s->quotas, s->quotas_error, q->body, scratch, q->response);
         case KEY_ALTER_CLIENT_QUOTAS:
-                return quotas_alter(s->admin, (struct between_writes){keep_up, s}, q->body, scratch,
+                return quotas_alter(s->admin, (struct between_writes){keep_up, q}, q->body, scratch,
                                     q->response);
         default:
-                return users_alter(s->admin, (struct between_writes){keep_up, s}, s->o.own_account, q->body,
+                return users_alter(s->admin, (struct between_writes){keep_up, q}, s->o.own_account, q->body,
                                    scratch, q->response);
         }
 }
@@ -527,6 +532,11 @@ struct quota_verdict security_store_charge(struct security_store *s, const struc
         return verdict;
 }
 
+bool security_store_is_own_account(struct security_store *s, const char *user, enum sasl_mechanism m)
+{
+        return m == s->o.own_account->mechanism && strcmp(user, s->o.own_account->user) == 0;
+}
+
 bool security_store_has_deleted(struct security_store *s, const char *user, enum sasl_mechanism m,
                                 uint32_t since_version)
 {
@@ -535,7 +545,7 @@ bool security_store_has_deleted(struct security_store *s, const char *user, enum
         bool deleted;
 
         /* It can be deleted only in ZooKeeper. Replication then lasts until the operator has undone that. */
-        if (m == s->o.own_account->mechanism && strcmp(user, s->o.own_account->user) == 0)
+        if (security_store_is_own_account(s, user, m))
                 return false;
         pthread_rwlock_rdlock(&s->lock);
         deleted =

@@ -29,6 +29,7 @@ int32_t security_store_allowed(struct security_store *s, const struct acl_identi
 bool security_store_allows_some_write(struct security_store *s, const struct acl_identity *who);
 uint32_t security_store_acl_version(struct security_store *s);
 uint32_t security_store_users_version(struct security_store *s); /* takes no lock; 0 before the first load */
+bool security_store_is_own_account(struct security_store *s, const char *user, enum sasl_mechanism m);
 /* Whether the credential was deleted after that version, even if it has been created again. */
 bool security_store_has_deleted(struct security_store *s, const char *user, enum sasl_mechanism m,
                                 uint32_t since_version);
@@ -44,6 +45,7 @@ struct security_request { /* of the ACL, SCRAM credential or quota APIs */
         const void *body;
         void *response;                                     /* with its defaults */
         void (*done)(const void *response, void *userdata); /* once; NULL: out of memory */
+        bool (*is_permitted)(void *userdata);               /* asked before each write; NULL: always */
         void *userdata;
         struct security_store *store;
         struct loop_task task;

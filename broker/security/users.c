@@ -253,9 +253,8 @@ int users_alter(struct zk_admin *z, struct between_writes keep_up, const struct 
                         if (wire_str_same(change_at(req, k).name, out->user))
                                 out->error_code = plan(change_at(req, k), own, &c, &out->error_message);
                 if (out->error_code == KAFKA_NONE)
-                        out->error_code = record_error(store(z, out->user, &c), &out->error_message);
-                if (keep_up.fn)
-                        keep_up.fn(keep_up.userdata);
+                        out->error_code = record_error(record_may_write(keep_up) ?: store(z, out->user, &c),
+                                                       &out->error_message);
         }
         return r;
 }

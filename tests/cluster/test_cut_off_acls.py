@@ -11,7 +11,8 @@ from harness import ClusterCase
 from secure_cluster import SecureCluster, password
 from tcp_proxy import Proxy
 
-TOPIC_DENIED, CLUSTER_DENIED, NOT_CONTROLLER = 29, 31, 41
+TIMED_OUT, TOPIC_DENIED, GROUP_DENIED, CLUSTER_DENIED, NOT_CONTROLLER = 7, 29, 30, 31, 41
+RIGHTS = "--principal", "User:alice", "--operation", "All", "--cluster", "--topic", "*", "--group", "*"
 
 
 class Tunnelled(c.Cluster):
@@ -55,6 +56,9 @@ class Revoked(ClusterCase):
                "AlterUserScramCredentials": {"Upsertions": [credential("mallory")], "Deletions": []},
                "AlterClientQuotas": {"Entries": [quota("alice", 1e9)], "ValidateOnly": False},
                "IncrementalAlterConfigs": new_setting(["orders"], "retention.ms", 1),
+               "DeleteGroups": {"GroupsNames": ["billing"]},
+               "DeleteRecords": {"Topics": [{"Name": "orders", "Partitions": [{"PartitionIndex": 0, "Offset": -1}]}],
+                                 "TimeoutMs": 5000},
                "CreateTopics": new_topics(["mine"]),
                "DeleteTopics": {"TopicNames": ["orders"], "TimeoutMs": 5000}}
 
@@ -69,15 +73,14 @@ class Revoked(ClusterCase):
         """Returns the cut link, and the connections on which the changes wait."""
         controller = self.cluster.controller()
         other = next(b for b in self.cluster.brokers if b is not controller)
-        rights = "--principal", "User:alice", "--operation", "All", "--cluster", "--topic", "*"
-        self.cluster.must("acls", "add", *rights, "--bootstrap", controller.address)
+        self.cluster.must("acls", "add", *RIGHTS, "--bootstrap", controller.address)
         self.log_in(other).must("CreateTopics", **new_topics([self._testMethodName]))
         links = {api: self.log_in(other) for api in self.CHANGES}
         tunnel = self.cluster.tunnels[other.id]
         tunnel.cut()
         self.addCleanup(c.wait_for, "it is connected", lambda: other.try_get("/v1/broker")["lease_valid"])
         self.addCleanup(tunnel.set, "pass")
-        self.cluster.must("acls", "remove", *rights, "--bootstrap", controller.address)
+        self.cluster.must("acls", "remove", *RIGHTS, "--bootstrap", controller.address)
         for api, body in self.CHANGES.items():
             links[api].socket.sendall(frame(api, **body))
         return tunnel, links
@@ -89,7 +92,7 @@ class Revoked(ClusterCase):
         tunnel, links = self.send_after_a_revocation()
         tunnel.set("pass")
         for api, errors in self.errors(links).items():
-            self.assertIn(errors, ({TOPIC_DENIED}, {CLUSTER_DENIED}, {NOT_CONTROLLER}), api)
+            self.assertIn(errors, ({TOPIC_DENIED}, {GROUP_DENIED}, {CLUSTER_DENIED}, {NOT_CONTROLLER}, {TIMED_OUT}), api)
 
     def test_a_permitted_change_outlasts_a_short_cut(self):
         controller = self.cluster.controller()
@@ -103,7 +106,25 @@ class Revoked(ClusterCase):
 
     def test_changes_are_to_be_repeated_while_it_stays_cut(self):
         _, links = self.send_after_a_revocation()
-        self.assertEqual(self.errors(links), {api: {NOT_CONTROLLER} for api in links})
+        self.assertEqual(self.errors(links),
+                         {api: {NOT_CONTROLLER if api.endswith("Topics") else TIMED_OUT} for api in links})
+
+    def test_a_batch_ends_with_its_senders_rights(self):
+        """The link to ZooKeeper holds the batch up until the revocation is stored."""
+        controller = self.cluster.controller()
+        other = next(b for b in self.cluster.brokers if b is not controller)
+        there = "--bootstrap", controller.address
+        self.cluster.must("acls", "add", *RIGHTS, *there)
+        batch, behind = self.log_in(other), self.log_in(other)
+        batch.must("CreateTopics", **new_topics(["batch"]))
+        batch.socket.sendall(frame("CreateAcls", Creations=[read_acl(f"t{i:05}", "bob") for i in range(20000)]))
+        c.wait_for("it has begun", lambda: "bob" in self.cluster.must("acls", "list", "--topic", "t00000", *there))
+        self.cluster.tunnels[other.id].set("silent")
+        behind.socket.sendall(frame("AlterUserScramCredentials", Upsertions=[credential("eve")], Deletions=[]))
+        self.cluster.must("acls", "remove", *RIGHTS, *there)
+        self.cluster.tunnels[other.id].set("pass")
+        self.assertIn(CLUSTER_DENIED, error_codes(batch.response("CreateAcls")))
+        self.assertEqual(error_codes(behind.response("AlterUserScramCredentials")), {CLUSTER_DENIED})
 
 
 if __name__ == "__main__":
