@@ -5,7 +5,7 @@
 #include "api/guards.h"
 #include "api/session.h"
 
-/* The security thread makes this check itself for ACLs, users and quotas, just before it writes. */
+/* The security thread makes this check itself for ACLs, users and quotas, when their turn comes. */
 static bool changes_cluster(int16_t key)
 {
         switch (key) {

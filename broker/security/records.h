@@ -16,8 +16,8 @@ struct records {
         size_t n;
 };
 
-/* Called before each write of a request, so that a long one neither delays a revocation nor outlasts that of
- * its own sender. An error becomes the result of the write. `fn` may be NULL. */
+/* Called before each write of a request, so that a long one delays no revocation. An error becomes the result
+ * of the write. `fn` may be NULL. */
 struct between_writes {
         int (*fn)(void *userdata);
         void *userdata;

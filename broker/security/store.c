@@ -30,7 +30,7 @@ struct security_store {
         uint64_t users_clock, quotas_clock;   /* the same */
         int users_error, quotas_error;        /* of the last load */
         int64_t kept_up_ms;
-        int sync_error;                     /* before the request that is being served */
+        int objection;                      /* to the request that is being served */
         size_t n_unenforced[N_QUOTA_KINDS]; /* as last logged */
         _Atomic bool running, ready, has_quotas;
         _Atomic uint32_t acl_version, users_version;
@@ -336,23 +336,22 @@ void security_store_confirm(struct security_store *s, struct security_confirmati
 
 static int keep_up(void *userdata)
 {
-        const struct security_request *q = userdata;
-        struct security_store *s = q->store;
+        struct security_store *s = userdata;
 
         if (clock_mono_ms() - s->kept_up_ms >= KEEP_UP_MS) {
                 refresh(NULL, s);
                 confirm_all(s);
                 s->kept_up_ms = clock_mono_ms();
         }
-        return s->sync_error ?: !q->is_permitted || q->is_permitted(q->userdata) ? 0 : -EACCES;
+        return s->objection;
 }
 
 static int answer_acls(struct security_store *s, struct security_request *q, struct arena *scratch)
 {
-        struct acl_source from = {.z = s->admin, .set = &s->acls, .keep_up = {keep_up, q}};
+        struct acl_source from = {.z = s->admin, .set = &s->acls, .keep_up = {keep_up, s}};
 
         /* A client must see what it has just written through another broker. */
-        from.error = s->sync_error ?: load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded, !q->is_permitted);
+        from.error = s->objection ?: load(s, MIRROR_ACLS, reload_acls, &s->acls_loaded, !q->is_permitted);
         if (q->key == KEY_DESCRIBE_ACLS)
                 return acls_describe(&from, q->body, scratch, q->response);
         return q->key == KEY_CREATE_ACLS ? acls_create(&from, q->body, scratch, q->response)
@@ -361,8 +360,11 @@ static int answer_acls(struct security_store *s, struct security_request *q, str
 
 static int answer(struct security_store *s, struct security_request *q, struct arena *scratch)
 {
-        /* The request may have waited, here or for ZooKeeper, since it was authorized. */
-        s->sync_error = q->is_permitted ? catch_up(s) : 0;
+        /* The request may have waited since it was authorized. It is not checked again while it runs, because
+         * a batch may take its own sender's rights away, and must still be completed. */
+        s->objection = q->is_permitted ? catch_up(s) : 0;
+        if (s->objection == 0 && q->is_permitted && !q->is_permitted(q->userdata))
+                s->objection = -EACCES;
         s->kept_up_ms = clock_mono_ms();
         /* As for ACLs. A failure is left in the store. */
         if (q->key == KEY_DESCRIBE_USER_SCRAM_CREDENTIALS || q->key == KEY_DESCRIBE_CLIENT_QUOTAS)
@@ -377,10 +379,10 @@ static int answer(struct security_store *s, struct security_request *q, struct a
         case KEY_DESCRIBE_CLIENT_QUOTAS:
                 return quotas_describe(&s->quotas, s->quotas_error, q->body, scratch, q->response);
         case KEY_ALTER_CLIENT_QUOTAS:
-                return quotas_alter(s->admin, (struct between_writes){keep_up, q}, q->body, scratch,
+                return quotas_alter(s->admin, (struct between_writes){keep_up, s}, q->body, scratch,
                                     q->response);
         default:
-                return users_alter(s->admin, (struct between_writes){keep_up, q}, s->o.own_account, q->body,
+                return users_alter(s->admin, (struct between_writes){keep_up, s}, s->o.own_account, q->body,
                                    scratch, q->response);
         }
 }

@@ -45,7 +45,7 @@ struct security_request { /* of the ACL, SCRAM credential or quota APIs */
         const void *body;
         void *response;                                     /* with its defaults */
         void (*done)(const void *response, void *userdata); /* once; NULL: out of memory */
-        bool (*is_permitted)(void *userdata);               /* asked before each write; NULL: always */
+        bool (*is_permitted)(void *userdata); /* asked again when its turn comes; NULL: always */
         void *userdata;
         struct security_store *store;
         struct loop_task task;

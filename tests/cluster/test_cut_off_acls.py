@@ -109,7 +109,7 @@ class Revoked(ClusterCase):
         self.assertEqual(self.errors(links),
                          {api: {NOT_CONTROLLER if api.endswith("Topics") else TIMED_OUT} for api in links})
 
-    def test_a_batch_ends_with_its_senders_rights(self):
+    def test_a_running_batch_is_completed_but_a_change_behind_it_is_denied(self):
         """The link to ZooKeeper holds the batch up until the revocation is stored."""
         controller = self.cluster.controller()
         other = next(b for b in self.cluster.brokers if b is not controller)
@@ -117,13 +117,13 @@ class Revoked(ClusterCase):
         self.cluster.must("acls", "add", *RIGHTS, *there)
         batch, behind = self.log_in(other), self.log_in(other)
         batch.must("CreateTopics", **new_topics(["batch"]))
-        batch.socket.sendall(frame("CreateAcls", Creations=[read_acl(f"t{i:05}", "bob") for i in range(20000)]))
+        batch.socket.sendall(frame("CreateAcls", Creations=[read_acl(f"t{i:05}", "bob") for i in range(5000)]))
         c.wait_for("it has begun", lambda: "bob" in self.cluster.must("acls", "list", "--topic", "t00000", *there))
         self.cluster.tunnels[other.id].set("silent")
         behind.socket.sendall(frame("AlterUserScramCredentials", Upsertions=[credential("eve")], Deletions=[]))
         self.cluster.must("acls", "remove", *RIGHTS, *there)
         self.cluster.tunnels[other.id].set("pass")
-        self.assertIn(CLUSTER_DENIED, error_codes(batch.response("CreateAcls")))
+        self.assertEqual(error_codes(batch.response("CreateAcls")), set())
         self.assertEqual(error_codes(behind.response("AlterUserScramCredentials")), {CLUSTER_DENIED})
 
 

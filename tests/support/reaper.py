@@ -21,7 +21,8 @@ CLEANING_S, STOPPING_S, KILLING_S = 30, 10, 10
 def descendants(session=None):
     """Processes below this one that have not ended; @session: only those in it."""
     children, chosen = {}, set()
-    for path in Path("/proc").glob("[0-9]*/stat"):
+    # Path.glob() imports modules lazily, which fails if a second signal's handler interrupts that.
+    for path in (Path("/proc", name, "stat") for name in os.listdir("/proc") if name.isdigit()):
         try:
             state, parent, _, sid = path.read_text(errors="replace").rpartition(")")[2].split()[:4]
         except OSError:  # ended meanwhile
