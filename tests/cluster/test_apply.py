@@ -5,6 +5,7 @@ import unittest
 from pathlib import Path
 
 from apply_cases import ApplyCases
+from harness import ClusterCase
 from secure_cluster import SecureCluster
 
 
@@ -50,6 +51,20 @@ class Apply(ApplyCases, unittest.TestCase):
             result = self.apply(text)
             self.assertEqual((result.returncode, words in result.stderr), (64, True), result)
         self.assertEqual(self.changes("---\ntopics:  # none yet\n...\n---\n"), set())
+
+
+class OpenCluster(ClusterCase):
+    brokers, sidecars, cluster_class = 1, False, SecureCluster
+    config = {"allow.everyone.if.no.acl.found": "true"}
+
+    def test_its_first_acls_do_not_lock_their_sender_out(self):
+        file = self.cluster.dir / "first.yaml"
+        resources = [("guest", "cluster: true, deny: true"), *(("app", f"topic: t{i}") for i in range(300)),
+                     ("alice", "cluster: true")]
+        file.write_text("acls:\n" + "".join(f"- {{principal: 'User:{user}', operations: [All], {resource}}}\n"
+                                            for user, resource in resources))
+        self.cluster.must("apply", file, "--command-config", self.cluster.properties(self.cluster.login("alice")))
+        self.assertEqual(self.cluster.must("acls", "list").count("User:"), len(resources))
 
 
 if __name__ == "__main__":

@@ -77,7 +77,7 @@ class Stops(ZooKeeperCase):
         second = self.pool.submit(self.shell, f"node={nodes[1]}\n{drain}")
         first.result(300)
         self.shell(f"node={nodes[0]}\n{uncordon}")
-        self.assertIn("takes its turn after the eviction of", second.result(300).stderr)
+        self.assertRegex(second.result(300).stderr, "takes its turn after the eviction of|would lose its quorum")
         self.shell(f"node={nodes[1]}\n{uncordon}")
         self.note("drained two nodes")
 

@@ -44,9 +44,10 @@ static int add_acl(struct changes *all, const struct acl *a)
                         ?: buf_printf(&right, "%s %s%s%s", acl_permission_names[a->permission_type],
                                       acl_operation_names[a->operation], has_host ? " from " : "",
                                       has_host ? a->host.data : "");
+        const enum change_kind kind = a->permission_type == ACL_DENY ? CHANGE_DENY : CHANGE_ALLOW;
 
         return r ?: changes_add_row(all, (struct change_row){"acl", a->principal.data, buf_cstr(&resource), NULL, buf_cstr(&right), false})
-                 ?: buf_append(&all->items[a->permission_type == ACL_DENY ? CHANGE_DENY : CHANGE_ALLOW], a, sizeof(*a));
+                 ?: buf_append(&all->items[a->resource_type == ACL_CLUSTER ? CHANGE_CLUSTER_ACL : kind], a, sizeof(*a));
 }
 
 int changes_find_acls(struct changes *all, const struct wanted *w)

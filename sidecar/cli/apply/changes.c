@@ -131,6 +131,7 @@ static const struct {
         size_t item_bytes;
         bool can_validate;
 } kinds[N_CHANGE_KINDS] = {
+        [CHANGE_CLUSTER_ACL] = {send_acls, sizeof(struct acl), false},
         [CHANGE_DENY] = {send_acls, sizeof(struct acl), false},
         [CHANGE_ALLOW] = {send_acls, sizeof(struct acl), false},
         [CHANGE_QUOTA] = {send_quotas, sizeof(struct alter_client_quotas_request_entry), true},

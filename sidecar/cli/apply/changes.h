@@ -9,6 +9,8 @@
 /* In the order of sending, so that no topic or login is ever more open than the file says. Passwords come
  * last, because one of them may be this command's own. */
 enum change_kind {
+        /* struct acl. Together, because the first of them can take this command's own rights away. */
+        CHANGE_CLUSTER_ACL,
         CHANGE_DENY,       /* struct acl */
         CHANGE_ALLOW,      /* struct acl */
         CHANGE_QUOTA,      /* struct alter_client_quotas_request_entry */
