@@ -92,7 +92,8 @@ class Revoked(ClusterCase):
         tunnel, links = self.send_after_a_revocation()
         tunnel.set("pass")
         for api, errors in self.errors(links).items():
-            self.assertIn(errors, ({TOPIC_DENIED}, {GROUP_DENIED}, {CLUSTER_DENIED}, {NOT_CONTROLLER}, {TIMED_OUT}), api)
+            self.assertIn(errors, ({TOPIC_DENIED}, {GROUP_DENIED}, {CLUSTER_DENIED}, {NOT_CONTROLLER}, {TIMED_OUT}),
+                          api)
 
     def test_a_permitted_change_outlasts_a_short_cut(self):
         controller = self.cluster.controller()

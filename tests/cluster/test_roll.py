@@ -362,7 +362,7 @@ class Roll(ClusterCase):
         kube, args = self.kube()
         r = self.roll(*args)
         self.assertEqual((r.returncode, r.stdout), (0, ""), r.stderr)
-        self.assertIn("all brokers' pods already have revision broker-1", r.stderr)
+        self.assertIn("all brokers already have revision broker-1", r.stderr)
 
         kube.revision = "broker-2"
         kube.refuse_next = 1

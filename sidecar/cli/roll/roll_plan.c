@@ -217,8 +217,7 @@ static int check_coverage(const struct planning *p, const struct kube_set *set, 
                               p->n, skipped->name);
         if (p->n > 0)
                 return CLI_OK;
-        return refuse(CLI_OK,
-                      "all brokers' pods already have revision %s; use --all-pods to restart them anyway",
+        return refuse(CLI_OK, "all brokers already have revision %s; use --all-pods to restart them anyway",
                       set->revision);
 }
 
@@ -586,8 +585,7 @@ int roll_plan(const struct roll_options *o, const struct sidecar_config *config,
         p->o = o;
         p->config = config;
         p->record = record;
-        r = o->statefulset && o->delete && !o->dry_run && !o->brokers ? delete_broken_pods(o, record)
-                                                                      : CLI_OK;
+        r = o->statefulset && o->delete &&!o->dry_run && !o->brokers ? delete_broken_pods(o, record) : CLI_OK;
         if (r == CLI_OK)
                 r = look(p, config);
         if (r == CLI_OK)
