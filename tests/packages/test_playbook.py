@@ -221,6 +221,8 @@ class LastRelease(PlaybookCase):
     def downgrade(self):
         """With a new admin token, which all hosts need before the first stop."""
         self.offer(self.earlier)
+        self.variables |= {"stepdown_sidecar_settings": {"deadline.policy": "block", "shutdown.detect": False},
+                           "stepdown_settings": {"zookeeper.session.timeout.ms": 6000}}
         self.assert_restarts([0, 3], prefix="rm credentials/cluster/token; ")
         self.assertEqual(self.hosts_with("dpkg-query --show stepdown-broker | grep '~1'"), [1, 2, 3])
 

@@ -60,7 +60,7 @@
     - name: Wait until this host's broker is in sync
       ansible.builtin.shell:
         cmd: |
-          until report=$(stepdown broker {{ stepdown_id | int }} 2>&1); do
+          until report=$(stepdown broker {{ stepdown_id | int }} --config /etc/stepdown/sidecar.yaml 2>&1); do
               [ "$SECONDS" -lt {{ stepdown_deadline_seconds | int }} ] || { echo "$report" >&2; exit 1; }
               sleep 1
           done
