@@ -155,16 +155,17 @@ class Kubeconfig(ClusterCase):
         self.credential("credential-1", token="secret", expirationTimestamp="2001-01-01T00:00:00Z")
         self.credential(clientCertificateData=self.cert.read_text(), clientKeyData=self.key.read_text(),
                         expirationTimestamp="2999-01-01T00:00:00.123+02:00")
-        self.kube.stale_reads = 1  # three requests in all
+        self.kube.stale_reads = 1  # one more request with the same credential
         self.plan()
         calls = self.file.with_name("calls").read_text().splitlines()
         argument, variable, info = calls[0].split("|")
-        self.assertEqual((len(calls), argument, variable), (2, "a b", "hi"))
+        # The check of ZooKeeper's pods logs in and renews that login, and then the plan logs in.
+        self.assertEqual((len(calls), argument, variable), (3, "a b", "hi"))
         self.assertEqual(json.loads(info)["spec"]["cluster"]["certificate-authority-data"], inline(self.ca.cert))
 
     def test_a_roll_survives_a_revoked_token_and_records_its_context_but_no_secret(self):
         self.write(self.plugin())
-        for call in (1, 2):  # the plan and the roll each log in
+        for call in (1, 2, 3):  # the check of ZooKeeper's pods, the plan and the roll each log in
             self.credential(f"credential-{call}", token="secret")
         self.credential(token="secret-2")
         self.kube.revoke_before_eviction = "secret-2"
