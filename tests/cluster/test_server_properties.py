@@ -88,7 +88,7 @@ class CheckConfig(unittest.TestCase):
                        "http.listener: :1\nhttp.tls.cert.file: absent.pem\nhttp.tls.key.file: absent.pem\n"
                        "gate.listener: x\n", "sidecar.yaml", "sidecar/stepdown-sidecar")
         self.assert_problems(r, 78, "poll.interval", "absent.properties", "absent.pem", "gate.tls.cert.file",
-                             "gate.listener", "gate.statefulset")
+                             "gate.listener", "gate.token.file", "gate.statefulset")
 
     def test_a_yaml_file_is_never_read_as_properties(self):
         self.assertEqual(self.check(BASE, "broker.yaml").returncode, 64)
