@@ -58,8 +58,8 @@ static const struct config_row rows[] = {
          .help = "Advertised host:port of the admin listener; empty: admin.listener, with the host of "
                  "advertised.listeners if it has none."},
         {"admin.token.file", CONFIG_STRING, AT(admin_token_file), "",
-         .help = "File with the bearer token that write requests need, and with an authorizer queries too; "
-                 "empty: no token."},
+         .help = "File with the bearer token that write requests need; empty: no token. A broker with logins "
+                 "or ACLs needs this key or admin.tls.client.ca.file, and applies it to queries too."},
         {"admin.tls.cert.file", CONFIG_STRING, AT(admin_tls_cert_file), "",
          .help = "PEM certificate chain of the admin listener; if set, the listener requires TLS."},
         {"admin.tls.key.file", CONFIG_STRING, AT(admin_tls_key_file), "",
@@ -508,12 +508,16 @@ static void check_admin(const struct broker_config *c, char **error)
         if (listener_parse_address(c->admin_listener, &l) < 0)
                 (void)config_problem(error, "admin.listener: '%s' is not of the form host:port",
                                      c->admin_listener);
-        /* ACLs would not stop a client from listing the topics there, or from draining a broker. */
-        if (is_set(c->authorizer) && !is_set(c->admin_token_file) && !is_set(c->admin_tls_client_ca_file))
-                (void)config_problem(
-                        error, "authorizer.class.name is set, but admin.listener is open to anyone: set "
-                               "admin.token.file to a file with a random token, first for all sidecars "
-                               "and then for the brokers, or set admin.tls.client.ca.file");
+        /* Neither logins nor ACLs would stop a client from listing the topics there, or from draining a
+         * broker. */
+        if (listeners_are_restricted(c) && !is_set(c->admin_token_file) &&
+            !is_set(c->admin_tls_client_ca_file))
+                (void)config_problem(error,
+                                     "%s, but admin.listener is open to anyone: set admin.token.file to a "
+                                     "file with a random token, first for all sidecars and then for the "
+                                     "brokers, or set admin.tls.client.ca.file",
+                                     is_set(c->authorizer) ? "authorizer.class.name is set"
+                                                           : "Kafka clients must log in");
         if (c->admin_advertised[0] == '\0')
                 return;
         if (listener_parse_address(c->admin_advertised, &l) < 0)

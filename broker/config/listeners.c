@@ -283,3 +283,31 @@ int listeners_resolve(const struct broker_config *c, struct listeners *ret, char
         }
         return p.found ? -EINVAL : 0;
 }
+
+bool listener_requires_login(const struct named_listener *l)
+{
+        const char *client_auth = l->settings.tls.client_auth;
+
+        return PROTOCOL_HAS_SASL(l->protocol) || (l->protocol == PROTOCOL_SSL && is_set(client_auth) &&
+                                                  strcasecmp(client_auth, "required") == 0);
+}
+
+bool listeners_are_restricted(const struct broker_config *c)
+{
+        bool has_remote = false, has_open = false;
+
+        /* ACLs restrict anonymous clients too. */
+        if (is_set(c->authorizer))
+                return true;
+        for (const struct named_listener *l = c->named.items; l < c->named.items + c->named.n; l++) {
+                bool is_remote = !listener_is_loopback(&l->bound), is_open = !listener_requires_login(l);
+
+                /* Anyone on the network can already read and delete everything. */
+                if (is_remote && is_open)
+                        return false;
+                has_remote |= is_remote;
+                has_open |= is_open;
+        }
+        /* An open listener on loopback admits no other host, so it counts only if no listener does. */
+        return has_remote || (c->named.n > 0 && !has_open);
+}

@@ -32,3 +32,9 @@ int listener_parse_address(const char *s, struct listener *ret) must_check;
 int listener_parse(const char *s, struct listener *ret) must_check; /* NAME://address */
 /* -EINVAL, with a line per problem added to *@error. */
 int listeners_resolve(const struct broker_config *c, struct listeners *ret, char **error) must_check;
+
+/* Whether a client needs SASL or a certificate. */
+bool listener_requires_login(const struct named_listener *l);
+/* Whether the operator restricts who uses the broker, by an authorizer or by logins. The admin listener then
+ * needs credentials, and requires them for queries too. */
+bool listeners_are_restricted(const struct broker_config *c);

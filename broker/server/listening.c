@@ -217,9 +217,7 @@ int listening_open(struct listening *l, struct net_server *net, struct loop *con
                 o->advertised_port = n->advertised.port != 0 ? n->advertised.port : (uint16_t)port;
                 if (o->tls && watch_certificate(l, o, control_loop) < 0)
                         return -ENOMEM;
-                if (n->mechanisms == 0 &&
-                    !(o->tls && strcasecmp(n->settings.tls.client_auth, "required") == 0) &&
-                    !listener_is_loopback(&n->bound))
+                if (!listener_requires_login(n) && !listener_is_loopback(&n->bound))
                         slog_warning("listener-unauthenticated",
                                      "anyone who can reach this listener can use it; enable SASL or set "
                                      "ssl.client.auth to required",

@@ -449,7 +449,7 @@ static int listen_for_admin(struct server *s, int max_connections, char **ret_er
                       &(struct admin_listener){.host = at.host,
                                                .port = at.port,
                                                .max_connections = max_connections,
-                                               .closed = is_set(c->authorizer),
+                                               .closed = listeners_are_restricted(c),
                                                .files = admin_files(c)},
                       &s->admin, ret_error);
         if (r == 0 && c->admin_tls_cert_file[0])

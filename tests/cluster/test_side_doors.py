@@ -1,4 +1,4 @@
-"""What a client without credentials gets from the HTTP listeners of a cluster that has an authorizer."""
+"""What a client without credentials gets from the HTTP listeners of a cluster with logins or ACLs."""
 
 import http.client
 import json
@@ -13,7 +13,7 @@ from certificates import Authority
 from group_link import GroupLink, serving_coordinator
 from harness import PATIENT, ClusterCase
 from kafka_link import Link
-from secure_cluster import reconfigure
+from secure_cluster import jaas, reconfigure
 from zk_client import ZooKeeperClient
 
 TOPIC, GROUP = "merger-talks", "legal-team"
@@ -130,6 +130,29 @@ class SideDoors(PageChecks, ClusterCase):
             self.browser.find_element("css selector", "#login input").send_keys(self.cluster.token_file().read_text())
             self.wait_text("#groups", f"{GROUP}\t{TOPIC}\t0\t7")
             self.assertFalse(self.browser.find_element("id", "login").is_displayed())
+
+
+class LoginsWithoutAnAuthorizer(ClusterCase):
+    brokers, sidecars, config = 1, False, PATIENT
+
+    def test_queries_and_drains_need_the_token(self):
+        broker, token = self.cluster[1], self.cluster.token_file()
+        self.assertEqual(anonymous(broker.admin_port, "GET", "/v1/cluster")[0], 200)
+        broker.stop()
+        reconfigure(broker, {"listeners": f"SASL_PLAINTEXT://{broker.address}", "sasl.enabled.mechanisms": "PLAIN",
+                             "sasl.mechanism.inter.broker.protocol": "PLAIN",
+                             "sasl.jaas.config": jaas("broker", users=["broker"])})
+        broker.start(wait=False)
+        self.assertNotEqual(broker.process.wait(60), 0)
+        self.assertIn("admin.listener is open to anyone: set admin.token.file", broker.log)
+        reconfigure(broker, {"admin.token.file": str(token)})
+        broker.start(wait=False)
+        headers = {"Authorization": f"Bearer {token.read_text().strip()}"}
+        c.wait_for("it is ready", lambda: is_ready(broker.admin_port))
+        c.wait_for("it accepts the token",
+                   lambda: anonymous(broker.admin_port, "GET", "/v1/cluster", headers)[0] == 200)
+        for method, path in ("GET", "/v1/cluster"), ("PUT", "/v1/brokers/1/drain"):
+            self.assertEqual(anonymous(broker.admin_port, method, path)[0], 401, path)
 
 
 class FirstBrokerIsOpen(ClusterCase):

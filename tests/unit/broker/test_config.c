@@ -178,6 +178,36 @@ static void what_is_wrong_with_a_listener_is_said(void **state)
         assert_refused(&l, "is not of the form PLAINTEXT://host:port");
 }
 
+static void logins_need_credentials_for_the_admin_listener(void **state)
+{
+        static const struct {
+                const char *listeners, *client_auth;
+                bool is_restricted;
+        } rows[] = {
+                {"listeners=A://h:1", "ssl.client.auth=none", true},
+                {"listeners=A://h:1,PLAINTEXT://127.0.0.1:2", "ssl.client.auth=none", true},
+                {"listeners=A://127.0.0.1:1", "ssl.client.auth=none", true},
+                {"listeners=A://h:1,SSL://h:2", "ssl.client.auth=required", true},
+                {"listeners=A://h:1,SSL://h:2", "ssl.client.auth=requested", false},
+                {"listeners=A://h:1,PLAINTEXT://h:2", "ssl.client.auth=required", false},
+                {"listeners=A://127.0.0.1:1,PLAINTEXT://127.0.0.1:2", "ssl.client.auth=none", false},
+        };
+        struct loaded l;
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+                LOAD(&l, rows[i].listeners, rows[i].client_auth, "admin.listener=:9644",
+                     "listener.security.protocol.map=A:SASL_PLAINTEXT", "inter.broker.listener.name=A",
+                     "sasl.enabled.mechanisms=SCRAM-SHA-512");
+                if (rows[i].is_restricted) {
+                        assert_refused(&l, "clients must log in, but admin.listener is open to anyone");
+                        continue;
+                }
+                assert_int_equal(l.r, 0);
+                unload(&l);
+        }
+}
+
 static void a_fetch_does_not_wait_as_long_as_a_follower_may_lag(void **state)
 {
         struct loaded l;
@@ -222,6 +252,7 @@ int main(void)
                 cmocka_unit_test(the_admin_listener_is_advertised_where_others_reach_it),
                 cmocka_unit_test(odd_admin_addresses_are_refused),
                 cmocka_unit_test(what_is_wrong_with_a_listener_is_said),
+                cmocka_unit_test(logins_need_credentials_for_the_admin_listener),
                 cmocka_unit_test(a_fetch_does_not_wait_as_long_as_a_follower_may_lag),
         };
 
