@@ -143,7 +143,8 @@ static const struct config_row rows[] = {
          .help = "Trusted CAs in PEM, instead of a file."},
         {"ssl.client.auth", CONFIG_STRING, AT(security.tls.client_auth), "none",
          .help = "Client certificates: none, requested or required. A SASL_SSL listener uses only "
-                 "listener.name.NAME.ssl.client.auth."},
+                 "listener.name.NAME.ssl.client.auth, so required is an error if it then applies to no "
+                 "listener."},
         {"ssl.principal.mapping.rules", CONFIG_STRING, AT(security.mapping_rules), "DEFAULT",
          .help = "Rules that turn a certificate's subject into a user name: RULE:PATTERN/REPLACEMENT/[L|U] "
                  "or DEFAULT, separated by commas."},

@@ -263,6 +263,33 @@ static void read_sasl(struct named_listener *l, struct problems *p)
                                "connections.max.reauth.ms must be a duration of at most 24 days, such as 1h");
 }
 
+/* With an SSL listener to apply to, the broker-wide value has a purpose, and the SASL_SSL listeners are often
+ * meant for clients without certificates. Without one, it only suggests a protection that does not exist. */
+static void check_client_auth(const struct broker_config *c, const struct listeners *all, struct problems *p)
+{
+        const char *value = c->security.tls.client_auth;
+
+        if (!is_set(value) || strcasecmp(value, "required") != 0)
+                return;
+        for (const struct named_listener *l = all->items; l < all->items + all->n; l++)
+                if (l->protocol == PROTOCOL_SSL && l->settings.tls.client_auth == value) /* no override */
+                        return;
+        for (const struct named_listener *l = all->items; l < all->items + all->n; l++) {
+                char name[sizeof(l->name)];
+
+                if (l->protocol != PROTOCOL_SASL_SSL || l->settings.tls.client_auth)
+                        continue;
+                for (size_t i = 0; i < sizeof(name); i++)
+                        name[i] = (char)tolower((unsigned char)l->name[i]);
+                report(p,
+                       "ssl.client.auth=required applies to no listener, because %s uses SASL_SSL: "
+                       "set " OVERRIDE_PREFIX
+                       "%s.ssl.client.auth to required, or remove ssl.client.auth if its "
+                       "clients need no certificate",
+                       l->name, name);
+        }
+}
+
 int listeners_resolve(const struct broker_config *c, struct listeners *ret, char **error)
 {
         struct problems p = {.error = error};
@@ -274,6 +301,7 @@ int listeners_resolve(const struct broker_config *c, struct listeners *ret, char
                 read_advertised(c, ret, &p);
                 read_inter_broker(c, ret, &p);
                 read_overrides(&c->listener_overrides, ret, &p);
+                check_client_auth(c, ret, &p);
         }
         for (struct named_listener *l = ret->items; l < ret->items + ret->n; l++) {
                 if (security_settings_check(&l->settings, &why) < 0)

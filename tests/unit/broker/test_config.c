@@ -208,6 +208,35 @@ static void logins_need_credentials_for_the_admin_listener(void **state)
         }
 }
 
+static void required_certificates_must_apply_to_a_listener(void **state)
+{
+        static const struct {
+                const char *listeners, *more;
+                bool is_valid;
+        } rows[] = {
+                {"listeners=SASL_SSL://h:1", NULL, false},
+                {"listeners=SASL_SSL://h:1,SSL://h:2", "listener.name.ssl.ssl.client.auth=none", false},
+                {"listeners=SASL_SSL://h:1,SSL://h:2", NULL, true},
+                {"listeners=SASL_SSL://h:1", "listener.name.sasl_ssl.ssl.client.auth=required", true},
+                {"listeners=SASL_SSL://h:1", "listener.name.sasl_ssl.ssl.client.auth=none", true},
+                {"listeners=SASL_SSL://h:1", "ssl.client.auth=requested", true},
+        };
+        struct loaded l;
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+                LOAD(&l, rows[i].listeners, "ssl.client.auth=required", "admin.listener=:9644",
+                     "admin.token.file=/token", "inter.broker.listener.name=SASL_SSL",
+                     "sasl.enabled.mechanisms=SCRAM-SHA-512", rows[i].more);
+                if (!rows[i].is_valid) {
+                        assert_refused(&l, "set listener.name.sasl_ssl.ssl.client.auth to required");
+                        continue;
+                }
+                assert_int_equal(l.r, 0);
+                unload(&l);
+        }
+}
+
 static void a_fetch_does_not_wait_as_long_as_a_follower_may_lag(void **state)
 {
         struct loaded l;
@@ -253,6 +282,7 @@ int main(void)
                 cmocka_unit_test(odd_admin_addresses_are_refused),
                 cmocka_unit_test(what_is_wrong_with_a_listener_is_said),
                 cmocka_unit_test(logins_need_credentials_for_the_admin_listener),
+                cmocka_unit_test(required_certificates_must_apply_to_a_listener),
                 cmocka_unit_test(a_fetch_does_not_wait_as_long_as_a_follower_may_lag),
         };
 
