@@ -1,6 +1,7 @@
-# Clients reach the Kafka port from everywhere, and whoever watches the sidecar's. The admin port has the broker's metrics, and can
-# drain it: it is for the brokers, and for namespaces with the label stepdown/admin=allowed, such as Prometheus' own. The node's own
-# probes are always let through. Ports have numbers here: not every network finds a native sidecar's by name.
+# The Kafka port needs no login, so it admits only this namespace, and those with the label stepdown/clients=allowed. The admin port
+# can drain a broker, so it admits only the brokers, and namespaces with the label stepdown/admin=allowed, such as Prometheus' own.
+# The sidecar's port is read-only, and the kubelet's probes always pass. Ports have numbers, because some network plugins do not
+# find the name of a native sidecar's port.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -13,7 +14,6 @@ spec:
   policyTypes: [Ingress, Egress]
   ingress:
     - ports:
-        - port: 9092
         - port: 9645
     - from:
         - podSelector:
@@ -24,6 +24,13 @@ spec:
               stepdown/admin: allowed
       ports:
         - port: 9644
+    - from:
+        - podSelector: {}
+        - namespaceSelector:
+            matchLabels:
+              stepdown/clients: allowed
+      ports:
+        - port: 9092
   egress:
     - ports:  # names, ZooKeeper, and the other brokers
         - port: 53

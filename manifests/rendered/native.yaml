@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/native: change it there.
-# sources: 708982fece8c7d66
+# sources: 7675414ec39fee9e
 ---
 apiVersion: v1
 automountServiceAccountToken: false
@@ -349,7 +349,6 @@ spec:
     - port: 16443
   ingress:
   - ports:
-    - port: 9092
     - port: 9645
   - from:
     - podSelector:
@@ -360,6 +359,13 @@ spec:
           stepdown/admin: allowed
     ports:
     - port: 9644
+  - from:
+    - podSelector: {}
+    - namespaceSelector:
+        matchLabels:
+          stepdown/clients: allowed
+    ports:
+    - port: 9092
   podSelector:
     matchLabels:
       app.kubernetes.io/component: broker

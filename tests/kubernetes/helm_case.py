@@ -16,6 +16,7 @@ MANIFESTS = c.ROOT / "manifests"
 SMALL = {"requests": {"cpu": "10m", "memory": "64Mi"}, "limits": {"memory": "512Mi"}}
 COMMON = {"image": "localhost/stepdown:test", "resources": SMALL}
 ONE_NODE = {"antiAffinity": "preferred"}
+OPEN = {"insecure": True}
 ZONE = "topology.kubernetes.io/zone"
 
 
@@ -98,7 +99,7 @@ class HelmCase(unittest.TestCase):
 
     def helm(self, subcommand, namespace, values, check=True):
         path = self.dir / f"values-{namespace}.json"
-        path.write_text(json.dumps(COMMON | ONE_NODE | values))
+        path.write_text(json.dumps(COMMON | ONE_NODE | OPEN | values))
         return self.plane.run(
             "helm",
             subcommand,

@@ -12,7 +12,7 @@ from pathlib import Path
 import cluster as c
 from control_plane import Pods, why_not
 from harness import Load
-from helm_case import COMMON, MANIFESTS, ONE_NODE, SMALL, HelmCase, host
+from helm_case import COMMON, MANIFESTS, ONE_NODE, OPEN, SMALL, HelmCase, host
 from rendering import assert_same_as_template
 
 PROGRAMS = {"broker/stepdown-broker": "usr/sbin", "sidecar/stepdown-sidecar": "usr/sbin",
@@ -86,7 +86,7 @@ class ReleaseCase(HelmCase):
 
     def setUp(self):
         self.namespace = re.sub(r"^test_", "", self._testMethodName).replace("_", "-")[:30].strip("-")
-        self.values = COMMON | ONE_NODE | {"zookeeper": {"connect": f"zookeeper:2181/{self.namespace}"}}
+        self.values = COMMON | ONE_NODE | OPEN | {"zookeeper": {"connect": f"zookeeper:2181/{self.namespace}"}}
         self.create_namespace(self.namespace, brokers=5)
         self.client = Pods(self.plane, self.dir / self.namespace, [host(self.namespace, i) for i in range(3)])
         self.addCleanup(self.remove_pods)

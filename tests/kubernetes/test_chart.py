@@ -14,7 +14,8 @@ import rendering
 from kubelet_runner import find, load_manifests
 
 CHART = c.ROOT / "manifests" / "helm" / "stepdown"
-LIKE_OVERLAYS = {"image": "stepdown", "zookeeper": {"connect": "zookeeper:2181"}, "antiAffinity": "preferred"}
+LIKE_OVERLAYS = {"image": "stepdown", "zookeeper": {"connect": "zookeeper:2181"}, "antiAffinity": "preferred",
+                 "insecure": True}
 ALERTS = (c.ROOT / "docs" / "monitoring" / "alerts.yaml").read_text(encoding="utf-8")
 EVERYTHING = {
     "image": "stepdown",
@@ -54,6 +55,10 @@ def comparable(documents):
             broker = pod["spec"]["containers"][0]
             broker["env"] = [e for e in broker["env"] if e["name"] not in ("POD_IP", "STEPDOWN_ADMIN_ADVERTISED")]
             pod["spec"]["volumes"] = [v for v in pod["spec"]["volumes"] if v["name"] != "config"]
+        elif kind == "NetworkPolicy":  # no value accepts an open overlay, so it limits its clients instead
+            for rule in d["spec"]["ingress"]:
+                rule["ports"] = [port for port in rule["ports"] if port["port"] != 9092]
+            d["spec"]["ingress"] = [rule for rule in d["spec"]["ingress"] if rule["ports"]]
         elif kind == "RoleBinding":
             d["subjects"][0].pop("namespace", None)
         elif kind == "ValidatingWebhookConfiguration":
@@ -104,6 +109,29 @@ class Chart(unittest.TestCase):
             config={"super.users": "User:broker2", "zookeeper.set.acl": False})
         self.assertEqual((settings["super.users"], settings["zookeeper.set.acl"]), ("User:broker2;User:broker", False))
         self.assertEqual((secrets["users"], secrets["tls"]["secretName"]), ({"secretName": "users"}, "stepdown-tls"))
+
+    def test_a_cluster_without_logins_needs_an_explicit_choice(self):
+        tls, required = {"tls": {"secretName": "a"}}, {"ssl.client.auth": "required"}
+        external = {"external": {"domain": "a.example", "insecure": True}}
+        for values, is_accepted in (
+            ({}, False),
+            (tls, False),
+            (external, False),
+            ({"config": required}, False),
+            (tls | {"config": {"ssl.client.auth": "requested"}}, False),
+            (tls | {"config": required | {"listener.name.ssl.ssl.client.auth": "none"}}, False),
+            (tls | external | {"config": {"listener.name.ssl.ssl.client.auth": "required"}}, False),
+            (tls | {"config": {"listener.name.ssl.ssl.client.auth": "required"}}, True),
+            (tls | external | {"config": required}, True),
+            ({"sasl": {"secretName": "a"}}, True),
+            ({"security": {"secretName": "a"}}, True),
+            ({"insecure": True}, True),
+        ):
+            with self.subTest(values):
+                r = template({"image": "x", "zookeeper": {"image": "z"}, "admin": {"secretName": "a"}} | values)
+                self.assertEqual(r.returncode == 0, is_accepted, r.stderr)
+                if not is_accepted:
+                    self.assertRegex(r.stderr, "set security.secretName .* insecure=true")
 
     def test_the_root_of_a_shared_ensemble_stays_open(self):
         for connect, closes in (("zk:2181", False), ("zk:2181/", False), ("zk:2181/kafka", True), ("", True)):

@@ -167,6 +167,12 @@ class Contents(unittest.TestCase):
                 self.assertEqual((wanted | allowed) - ports, set())
                 self.assertEqual(allowed, {p for p in ports if isinstance(p, int)})
 
+    def test_the_kafka_port_admits_another_namespace_only_on_request(self):
+        clients = [{"podSelector": {}}, {"namespaceSelector": {"matchLabels": {"stepdown/clients": "allowed"}}}]
+        for name, documents in self.overlays.items():
+            rules = find(documents, "NetworkPolicy", "stepdown")["spec"]["ingress"]
+            self.assertEqual([rule.get("from") for rule in rules if {"port": 9092} in rule["ports"]], [clients], name)
+
     def test_services_keep_unready_brokers_reachable(self):
         for name, documents in self.overlays.items():
             for service in ("stepdown-brokers", "stepdown-bootstrap"):

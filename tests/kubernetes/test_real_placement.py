@@ -13,7 +13,7 @@ import yaml
 import cluster as c
 import release
 from control_plane import ControlPlane, why_not
-from helm_case import ZONE
+from helm_case import OPEN, ZONE
 from kafka_pods import Api, network_of
 from test_chart import CHART, template
 
@@ -25,7 +25,7 @@ CONTROLLERS = "serviceaccount-controller"  # the test stands in for the Stateful
 
 
 def pod_templates(**values):
-    rendered = template({"image": "x", "zookeeper": {"image": "z"}} | values).stdout
+    rendered = template({"image": "x", "zookeeper": {"image": "z"}} | OPEN | values).stdout
     return {d["metadata"]["name"]: d["spec"]["template"]
             for d in yaml.safe_load_all(rendered) if d and d["kind"] == "StatefulSet"}
 
@@ -199,7 +199,7 @@ class Placement(unittest.TestCase):
 
     def test_an_upgrade_that_could_strand_a_pod_names_the_value_to_set(self):
         def rejection(*options, **values):
-            r = self.helm(site, "upgrade", CHART, "--dry-run=server", *options, **values)
+            r = self.helm(site, "upgrade", CHART, "--dry-run=server", *options, **OPEN, **values)
             return r.stderr if r.returncode else None
 
         site = Site(self.api, pod_templates(antiAffinity="preferred"), is_zonal=False)
@@ -221,12 +221,13 @@ class Placement(unittest.TestCase):
         self.assertIn("set zookeeper.antiAffinity=preferred", rejection())
         self.assertIsNone(rejection(zookeeper={"image": "z", "antiAffinity": "preferred"}))
 
-    def test_a_reused_min_nodes_is_rejected(self):
+    def test_a_reused_min_nodes_and_an_open_cluster_are_rejected(self):
         site = Site(self.api, {}, is_zonal=False)
         self.helm(site, "install", release.build(release.LAST).parent / "manifests/helm/stepdown", minNodes=3)
         upgrade = (site, "upgrade", CHART, "--dry-run=server")
         self.assertIn("replaced by antiAffinity", self.helm(*upgrade, "--reuse-values").stderr)
-        accepted = self.helm(*upgrade)
+        self.assertIn("insecure=true", self.helm(*upgrade).stderr)
+        accepted = self.helm(*upgrade, **OPEN)
         self.assertEqual(accepted.returncode, 0, accepted.stderr)
 
     def test_preferred_leaves_no_pod_pending_and_uses_the_free_nodes(self):

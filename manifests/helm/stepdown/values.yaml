@@ -15,6 +15,10 @@ security:
   # znodes. The values tls, sasl, admin, zookeeper.secretName and config override their parts.
   secretName: ""
 
+# Allow a cluster without logins, in which any pod can read and delete every topic. Otherwise the chart requires
+# security.secretName, sasl.secretName, or tls.secretName with `ssl.client.auth: required` in config.
+insecure: false
+
 # Topics, users, ACLs and quotas, in the format of `stepdown apply`. A password-file is SECRET/KEY. A Job makes the
 # cluster match them, and removes nothing.
 apply:

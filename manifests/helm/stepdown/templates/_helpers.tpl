@@ -7,6 +7,16 @@ app.kubernetes.io/component: broker
 {{ if .Values.sasl.secretName }}SASL_{{ end }}{{ if .Values.tls.secretName }}SSL{{ else }}PLAINTEXT{{ end }}
 {{- end }}
 
+{{/* Whether every Kafka listener requires a password or a client certificate: "true" or empty. */}}
+{{- define "stepdown.requiresLogins" -}}
+{{- $certificates := .Values.tls.secretName }}
+{{- range list "ssl" (and (include "stepdown.externalAddress" .) "external") | compact }}
+{{- $auth := get $.Values.config (printf "listener.name.%s.ssl.client.auth" .) | default (get $.Values.config "ssl.client.auth") }}
+{{- $certificates = and $certificates (eq (toString $auth) "required") }}
+{{- end }}
+{{- if or .Values.sasl.secretName $certificates }}true{{ end }}
+{{- end }}
+
 {{/* What a broker advertises to external clients; empty without that listener. With node ports, it is broker 0's port. */}}
 {{- define "stepdown.externalAddress" -}}
 {{- with .Values.external }}

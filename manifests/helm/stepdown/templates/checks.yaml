@@ -26,6 +26,10 @@
 {{- fail "the external listener would lack TLS or logins: set security.secretName, or accept that with external.insecure=true" }}
 {{- end }}
 
+{{- if not (or (include "stepdown.requiresLogins" .) .Values.insecure) }}
+{{- fail "any pod could read and delete every topic without a login: set security.secretName as in docs/operating/kubernetes.md, or accept that with insecure=true" }}
+{{- end }}
+
 {{- $managed := dict
   "broker.id" "the pod's ordinal is the ID" "node.id" "the pod's ordinal is the ID"
   "listeners" "use tls, sasl and external" "advertised.listeners" "use external.domain"
