@@ -22,6 +22,7 @@ EVERYTHING = {
     "zookeeper": {"image": "stepdown-zookeeper"},
     "tls": {"secretName": "tls"},
     "sasl": {"secretName": "users"},
+    "admin": {"secretName": "admin"},
     "external": {"domain": "kafka.example"},
     "racks": {"nodeLabel": "rack"},
     "monitoring": {"enabled": True, "rules": ALERTS},
@@ -54,7 +55,11 @@ def comparable(documents):
             # An overlay may have put a certificate for the pod's name on the admin listener.
             broker = pod["spec"]["containers"][0]
             broker["env"] = [e for e in broker["env"] if e["name"] not in ("POD_IP", "STEPDOWN_ADMIN_ADVERTISED")]
-            pod["spec"]["volumes"] = [v for v in pod["spec"]["volumes"] if v["name"] != "config"]
+            # Kustomize cannot generate the gate's token.
+            pod["spec"]["volumes"] = [v for v in pod["spec"]["volumes"] if v["name"] not in ("config", "gate-token")]
+            sidecar = pod["spec"]["initContainers"][0]
+            for key in ("env", "volumeMounts"):
+                sidecar[key] = [item for item in sidecar[key] if "/etc/stepdown-gate-token" not in str(item)]
         elif kind == "NetworkPolicy":  # no value accepts an open overlay, so it limits its clients instead
             for rule in d["spec"]["ingress"]:
                 rule["ports"] = [port for port in rule["ports"] if port["port"] != 9092]
@@ -64,6 +69,8 @@ def comparable(documents):
         elif kind == "ValidatingWebhookConfiguration":
             for hook in d["webhooks"]:
                 hook["clientConfig"].pop("caBundle", None)
+                service = hook["clientConfig"]["service"]
+                service["path"] = "/".join(service["path"].split("/")[:3])
                 hook["namespaceSelector"]["matchLabels"].pop("stepdown/eviction-gate", None)
         if kind != "Secret":  # manifests/gate-certificate creates it for the overlay
             objects[kind, metadata["name"]] = by_name(d)
@@ -96,7 +103,7 @@ class Chart(unittest.TestCase):
 
     def test_one_secret_implies_all_security_and_other_values_override_their_parts(self):
         def settings_and_secrets(**values):
-            pod = self.pod({"security": {"secretName": "all"}, "tls": {}, "sasl": {}, **values})
+            pod = self.pod({"security": {"secretName": "all"}, "tls": {}, "sasl": {}, "admin": {}, **values})
             return (yaml.safe_load(pod["metadata"]["annotations"]["stepdown/broker.yaml"]),
                     {v["name"]: v.get("secret") for v in pod["spec"]["volumes"]})
 
@@ -168,20 +175,22 @@ class Chart(unittest.TestCase):
             documents = self.render(LIKE_OVERLAYS | values)
             self.assertEqual(find(documents, "PodDisruptionBudget", "stepdown")["spec"]["maxUnavailable"], budget)
 
-    def test_with_an_admin_token_the_gate_and_the_scraper_have_tokens_too(self):
+    def test_the_gate_has_a_token_even_in_an_open_cluster(self):
         token = "a" * 24
-        documents = self.render(LIKE_OVERLAYS | {"security": {"secretName": "s"}, "evictionGate": {"token": token},
-                                                 "monitoring": {"enabled": True}})
+        documents = self.render(LIKE_OVERLAYS | {"evictionGate": {"token": token}})
         hooks = next(d for d in documents if d["kind"] == "ValidatingWebhookConfiguration")["webhooks"]
         self.assertEqual({hook["clientConfig"]["service"]["path"] for hook in hooks}, {f"/v1/evictions/{token}"})
         self.assertEqual(find(documents, "Secret", "stepdown-gate-token")["data"], {"token": "YWFh" * 8})
         self.assertIn("STEPDOWN_SIDECAR_GATE_TOKEN_FILE", json.dumps(find(documents, "StatefulSet", "stepdown")))
+
+    def test_with_an_admin_token_the_scraper_has_it_too(self):
+        documents = self.render(LIKE_OVERLAYS | {"security": {"secretName": "s"}, "monitoring": {"enabled": True}})
         admin, _ = find(documents, "PodMonitor", "stepdown")["spec"]["podMetricsEndpoints"]
         self.assertEqual(admin["authorization"], {"credentials": {"name": "s", "key": "token"}})
 
-    def test_every_container_that_checks_the_gate_has_its_token_if_the_sidecar_has_credentials(self):
+    def test_every_container_that_checks_the_gate_has_its_token(self):
         own = {"evictionGate": {"secretName": "gate", "caBundle": "x"}}
-        cases = ({"security": {"secretName": "s"}}, 4), ({"sidecarConfig": {"admin.token.file": "/t"}}, 3)
+        cases = ({"security": {"secretName": "s"}}, 4), ({}, 3)
         for values, count in cases:
             pods = [d["spec"]["template"]["spec"] for d in self.render(LIKE_OVERLAYS | own | values)
                     if d["kind"] in ("Job", "StatefulSet")]
@@ -371,6 +380,8 @@ class Chart(unittest.TestCase):
             ({"zookeeper": {"connect": "a", "priorityClass": "x"}}, "priorityClass"),
             ({"evictionGate": {"secretName": "mine"}}, "set evictionGate.caBundle"),
             ({"config": {"authorizer.class.name": "AclAuthorizer"}}, "set admin.secretName"),
+            ({"sasl": {"secretName": "a"}}, "set admin.secretName"),
+            ({"tls": {"secretName": "a"}, "config": {"ssl.client.auth": "required"}}, "set admin.secretName"),
             ({"monitoring": {"rules": "alerts.yaml"}}, "--set-file"),
         ):
             with self.subTest(values):

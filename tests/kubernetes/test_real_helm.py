@@ -103,11 +103,13 @@ class Releases(HelmCase):
             *create, "tls", f"--from-file={certificate}", f"--from-file={key}", f"--from-file=ca.crt={certificate}"
         )
         self.plane.kubectl(*create, "users", "--from-literal=broker=one $(two)", "--from-literal=billing=three")
+        self.plane.kubectl(*create, "admin", "--from-literal=token=four")
         # No load balancer runs here, so the external names are the pods' own.
         values = {
             "zookeeper": {"connect": "zookeeper:2181"},
             "tls": {"secretName": "tls"},
             "sasl": {"secretName": "users"},
+            "admin": {"secretName": "admin"},
             "external": {"domain": "stepdown-brokers.secure.svc"},
         }
         self.helm("install", "secure", values)

@@ -178,7 +178,8 @@ class Secured(ReleaseCase):
     def test_shared_credentials_change_only_while_the_cluster_is_stopped(self):
         self.put_secret("users", {"broker": "one"})
         self.put_secret("digest", {"digest": 'kafka:t"w\\o'})
-        self.install(replicas=2, sasl={"secretName": "users"},
+        self.put_secret("admin", {"token": "five"})
+        self.install(replicas=2, sasl={"secretName": "users"}, admin={"secretName": "admin"},
                      zookeeper=self.values["zookeeper"] | {"secretName": "digest"},
                      config={"zookeeper.set.acl": True, "default.replication.factor": 2})
         self.stepdown("topics", "create", "orders", "--partitions", 2, "--replication-factor", 2)
@@ -212,7 +213,7 @@ class Secured(ReleaseCase):
         self.assert_drained()
 
         self.secret("other", "--from-literal=broker=other", "--from-literal=token=other")
-        for change in ({"sasl": {"secretName": "other"}}, {"admin": {"secretName": "other"}}, {"admin": {}}):
+        for change in ({"sasl": {"secretName": "other"}}, {"admin": {"secretName": "other"}}):
             self.assertIn("upgrade with replicas=0 first", self.upgrade(check=False, **change).stderr)
 
         self.in_broker(self.namespace, "sh", "-c", "echo six | stepdown users set audit")

@@ -104,8 +104,9 @@ class Restricted(unittest.TestCase):
         os.chown(volume, 0, ASSIGNED_ID)  # the kubelet does this for fsGroup, but not on a hostPath
         volume.chmod(0o2770)
         self.plane.kubectl("create", "secret", "generic", "users", "--from-literal=broker=secret")
+        self.plane.kubectl("create", "secret", "generic", "admin", "--from-literal=token=secret")
         release = self.chart({
-            "image": "localhost/stepdown:test", "replicas": 1,
+            "image": "localhost/stepdown:test", "replicas": 1, "admin": {"secretName": "admin"},
             "resources": {"requests": {"cpu": "10m", "memory": "64Mi"}},
             "config": {"default.replication.factor": 1, "min.insync.replicas": 1},
             "zookeeper": {"connect": f"{NODE_ADDRESS}:2181/clusters/new"}, "sasl": {"secretName": "users"},

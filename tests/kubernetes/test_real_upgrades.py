@@ -259,6 +259,7 @@ class Secrets(UpgradeCase):
 
         self.put_secret("admin", {"token": "first"})
         self.install(admin={"secretName": "admin"})
+        self.assertIn("upgrade with replicas=0 first", self.upgrade(check=False, admin={}).stderr)
         self.stepdown("topics", "create", "orders", "--partitions", 3, "--replication-factor", 3)
         self.stepdown("drain", "--wait")  # the other two must wait for the drain slot
         before = self.uids()
@@ -279,7 +280,9 @@ class Secrets(UpgradeCase):
 
         self.put_secret("users", {"broker": "one"})
         self.put_secret("digest", {"digest": "kafka:two"})
-        self.install(sasl={"secretName": "users"}, zookeeper=self.values["zookeeper"] | {"secretName": "digest"})
+        self.put_secret("admin", {"token": "three"})
+        self.install(sasl={"secretName": "users"}, admin={"secretName": "admin"},
+                     zookeeper=self.values["zookeeper"] | {"secretName": "digest"})
         before = in_use()
         self.assertCountEqual(before, ["broker", "digest"])
         self.put_secret("users", {"broker": "ignored"})

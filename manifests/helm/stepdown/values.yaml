@@ -121,7 +121,7 @@ zookeeper:
   podAnnotations: {}
 
 admin:
-  # A Secret whose key `token` holds the bearer token of the admin API. An authorizer requires it.
+  # A Secret whose key `token` holds the bearer token of the admin API. Logins and an authorizer require it.
   secretName: ""
 
 tls:
@@ -164,7 +164,7 @@ evictionGate:
   secretName: ""
   caBundle: ""  # the PEM CA certificate for that Secret
   annotations: {}  # of the webhook configuration, such as cert-manager.io/inject-ca-from in place of caBundle
-  # With an admin token, the API server must send this one to the gate. If empty, the chart creates one and keeps it in
+  # The token that the API server sends to the gate. If empty, the chart creates one and keeps it in
   # upgrades. Set it if you render the chart, because each rendering would otherwise replace it.
   token: ""
   # Keys of node taints that announce the loss of a node, such as aws-node-termination-handler/spot-itn. A broker on

@@ -108,23 +108,17 @@ stepdown/{{ $name }}: {{ toJson $text }}
 - {name: STEPDOWN_SIDECAR_GATE_STATEFULSET, value: $(POD_NAMESPACE)/stepdown}
 - {name: STEPDOWN_SIDECAR_GATE_TLS_CERT_FILE, value: /etc/stepdown-gate/tls.crt}
 - {name: STEPDOWN_SIDECAR_GATE_TLS_KEY_FILE, value: /etc/stepdown-gate/tls.key}
-{{- if include "stepdown.gateHasToken" . }}
 - {name: STEPDOWN_SIDECAR_GATE_TOKEN_FILE, value: /etc/stepdown-gate-token/token}
-{{- end }}
 {{- end }}
 
 {{- define "stepdown.gateMounts" -}}
 - {name: gate-certificate, mountPath: /etc/stepdown-gate, readOnly: true}
-{{- if include "stepdown.gateHasToken" . }}
 - {name: gate-token, mountPath: /etc/stepdown-gate-token, readOnly: true}
-{{- end }}
 {{- end }}
 
 {{- define "stepdown.gateVolumes" -}}
 - {name: gate-certificate, secret: {secretName: {{ .Values.evictionGate.secretName | default "stepdown-gate" | quote }}}}
-{{- if include "stepdown.gateHasToken" . }}
 - {name: gate-token, secret: {secretName: stepdown-gate-token}}
-{{- end }}
 {{- end }}
 
 {{/* Follows the variable POD_NAME, and with SASL also BROKER_PASSWORD. */}}

@@ -32,15 +32,6 @@ app.kubernetes.io/component: broker
 {{- if ne (toString (.Values.roll).automatic) "false" }}true{{ end }}
 {{- end }}
 
-{{/* Whether the gate needs a token, because the sidecar has credentials: "true" or empty. */}}
-{{- define "stepdown.gateHasToken" -}}
-{{- $own := pick .Values.sidecarConfig "admin.token.file" "admin.tls.cert.file" "client.properties" }}
-{{- range .Values.extraEnv }}
-{{- if regexMatch "^STEPDOWN_SIDECAR_(ADMIN_TOKEN_FILE|ADMIN_TLS_CERT_FILE|CLIENT_PROPERTIES)$" .name }}{{ $own = . }}{{ end }}
-{{- end }}
-{{- if and .Values.evictionGate.enabled (or (.Values.admin).secretName $own) }}true{{ end }}
-{{- end }}
-
 {{/* Whether the gate checks the stops of the release's own ZooKeeper: "true" or empty. */}}
 {{- define "stepdown.gatesZookeeper" -}}
 {{- if and .Values.evictionGate.enabled (not .Values.zookeeper.connect) }}true{{ end }}

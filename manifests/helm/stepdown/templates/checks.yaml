@@ -58,8 +58,9 @@
 {{- end }}
 
 {{- $hasCredentials := or (.Values.admin).secretName (get .Values.config "admin.token.file") (get .Values.config "admin.tls.client.ca.file") }}
-{{- if and (ne (get .Values.config "authorizer.class.name" | default "none") "none") (not $hasCredentials) }}
-{{- fail "with an authorizer, the admin API needs a token: set admin.secretName to a Secret with the key token" }}
+{{- $hasAuthorizer := ne (get .Values.config "authorizer.class.name" | default "none") "none" }}
+{{- if and (or $hasAuthorizer (include "stepdown.requiresLogins" .)) (not $hasCredentials) }}
+{{- fail "with logins or an authorizer, the admin API needs a token: set admin.secretName to a Secret with the key token" }}
 {{- end }}
 
 {{- /* The pods are asked, because they outlast their StatefulSet when its volumes are enlarged. */}}

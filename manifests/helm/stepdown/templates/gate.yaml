@@ -21,12 +21,9 @@ type: kubernetes.io/tls
 data: {{ toJson $data }}
 ---
 {{- end }}
-{{- $path := "/v1/evictions" }}
-{{- /* A call of the gate starts a drain, so it needs a token wherever the admin API does. */}}
-{{- if include "stepdown.gateHasToken" . }}
+{{- /* A call of the gate starts a drain, and no NetworkPolicy can admit only the API server. */}}
 {{- $installed := lookup "v1" "Secret" .Release.Namespace "stepdown-gate-token" | dig "data" "token" "" | b64dec }}
 {{- $token := $gate.token | default $installed | default (randAlphaNum 40 | lower) }}
-{{- $path = printf "%s/%s" $path $token }}
 apiVersion: v1
 kind: Secret
 metadata:
@@ -35,7 +32,6 @@ metadata:
   {{- include "stepdown.commonLabels" $ }}
 data: {token: {{ b64enc $token | quote }}}
 ---
-{{- end }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -69,7 +65,7 @@ webhooks:
     rules:
       - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods/eviction], scope: Namespaced}
     clientConfig: &client
-      service: {name: stepdown-gate, namespace: {{ quote .Release.Namespace }}, path: {{ $path }}, port: 443}
+      service: {name: stepdown-gate, namespace: {{ quote .Release.Namespace }}, path: /v1/evictions/{{ $token }}, port: 443}
       {{- with $ca }}
       caBundle: {{ . }}
       {{- end }}
