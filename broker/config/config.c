@@ -168,7 +168,7 @@ static const struct config_row rows[] = {
         {"sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", CONFIG_STRING,
          AT(security.bearer.backoff_max_ms), "10000", .help = "Longest delay after a failed reload."},
         {"sasl.oauthbearer.expected.issuer", CONFIG_STRING, AT(security.bearer.issuer), "",
-         .help = "Required value of a token's iss claim; empty: any."},
+         .help = "Required value of a token's iss claim. OAUTHBEARER needs it."},
         {"sasl.oauthbearer.expected.audience", CONFIG_STRING, AT(security.bearer.audiences), "",
          .help = "A token's aud claim must name one of these; empty: it must be absent."},
         {"sasl.oauthbearer.sub.claim.name", CONFIG_STRING, AT(security.bearer.user_claim), "sub",

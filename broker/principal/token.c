@@ -329,7 +329,7 @@ int token_verify(const struct key_set *keys, const struct token_rules *rules, st
                 return reject(v, "the token has no user name of 1 to 255 bytes; check "
                                  "sasl.oauthbearer.sub.claim.name");
         /* A provider may sign for many tenants with the same keys. */
-        if (is_set(rules->issuer) && strcmp(text_of(claims, "iss") ?: "", rules->issuer) != 0)
+        if (strcmp(text_of(claims, "iss") ?: "", rules->issuer) != 0)
                 return reject(v, "the token's issuer is not sasl.oauthbearer.expected.issuer");
         if (!audience_matches(json_object_get(claims, "aud"), rules->audiences))
                 return reject(v, "the token's audience is not in sasl.oauthbearer.expected.audience");

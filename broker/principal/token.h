@@ -18,7 +18,7 @@ DEFINE_FREEP(struct key_set, key_set_free)
 size_t key_set_count(const struct key_set *s);
 
 struct token_rules {
-        const char *issuer;    /* "": any */
+        const char *issuer;    /* not empty */
         const char *audiences; /* separated by commas; "": the token must name none */
         const char *user_claim;
         int64_t skew_ms;

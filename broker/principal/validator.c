@@ -198,6 +198,11 @@ int validator_new(const char *listener, const struct security_settings *s, struc
         if (!oauth_is_http(v->url) && without_file_scheme(v->url) == v->url)
                 return reason_set(why, "OAUTHBEARER needs " PREFIX
                                        "jwks.endpoint.url, starting with https://, http:// or file:");
+        /* A provider may sign for many tenants with the same keys, and they choose their own audiences. */
+        if (!is_set(s->bearer.issuer))
+                return reason_set(why, "OAUTHBEARER needs " PREFIX
+                                       "expected.issuer: set it to the iss claim of your tokens, or the "
+                                       "provider's other tenants could log in");
         if (read_durations(v, &s->bearer, why) < 0 ||
             oauth_settings_of_listener(s, &v->strings, &v->provider, why) < 0)
                 return -EINVAL;

@@ -74,6 +74,7 @@ class Tokens(OAuthCase):
 
     def test_wrong_settings_are_explained(self):
         for setting, cause in {"jwks.endpoint.url=": "OAUTHBEARER needs", "clock.skew.seconds=x": "must be a duration",
+                               "expected.issuer=": "OAUTHBEARER needs sasl.oauthbearer.expected.issuer",
                                f"jwks.endpoint.url=file:{self.dir}/none": "No such file",
                                f"jwks.endpoint.url=file:{self.cluster.ca.cert}": "not a JSON Web Key Set"}.items():
             r = self.run_broker("--check-config", "--set", f"listener.name.sasl_ssl.sasl.oauthbearer.{setting}")
