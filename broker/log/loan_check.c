@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <sys/mman.h>
 
+#include "log/moved_batch.h"
 #include "wire/record_batch.h"
 
 static _Thread_local struct mapping {
@@ -87,6 +88,7 @@ bool loan_is_intact(const struct segment_loan *loan)
         const size_t page = (size_t)sysconf(_SC_PAGESIZE);
         const size_t skipped = (size_t)loan->position % page, len = skipped + loan->len;
         uint8_t *start = mmap(NULL, len, PROT_READ, MAP_SHARED, loan->fd, loan->position - (int64_t)skipped);
+        size_t in_place = loan->len;
         bool intact;
 
         assert(loan->segment && !mapping.start);
@@ -98,7 +100,10 @@ bool loan_is_intact(const struct segment_loan *loan)
         mapping.len = len;
         mapping.start = start;
         map_pages(start, len, page);
-        intact = batches_are_intact(start + skipped, loan->len, loan->offset);
+        intact = batches_are_intact(start + skipped, loan->len, loan->offset) &&
+                 moved_batch_check(loan->segment, loan->offset, loan->position, start + skipped, &in_place) ==
+                         0 &&
+                 in_place == loan->len;
         mapping.start = NULL;
         (void)munmap(start, len);
         return intact && !mapping.has_failed;

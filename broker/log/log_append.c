@@ -14,6 +14,7 @@
 #include "base/fs.h"
 #include "base/slog.h"
 #include "log/log_producers.h"
+#include "log/moved_batch.h"
 #include "log/newest_batch.h"
 #include "log/produced_core.h"
 #include "wire/txn_marker.h"
@@ -456,6 +457,8 @@ int partition_log_append_follower(struct partition_log *l, const uint8_t *data, 
                 r = write_group(l, &g, now_ms);
         if (r < 0)
                 return r;
+        if (has_gap)
+                moved_batch_store_evidence(log_active(l));
         *ret = info;
         return 0;
 }

@@ -24,6 +24,7 @@
 #include "log/compaction_core.h"
 #include "log/log_damage.h"
 #include "log/log_damage_internal.h"
+#include "log/moved_batch.h"
 #include "log/segment_age.h"
 
 #define CHUNK     (1u << 20) /* bytes read and written at once, unless a batch is larger */
@@ -111,6 +112,8 @@ static int refill(struct batches *b, size_t want)
         b->buf->len = 0;
         r = segment_read(b->s, b->position, n, b->buf);
         spend(b->c, n);
+        if (r == 0) /* the new segment's index would confirm a wrong offset */
+                r = moved_batch_check(b->s, INT64_MAX, b->position, b->buf->data, &b->buf->len);
         b->it = record_batch_iter(b->buf->data, b->buf->len);
         return r;
 }
@@ -526,7 +529,8 @@ int log_compaction_step(struct log_compaction *c)
                         break;
                 for (size_t i = 0; i < c->n; i++)
                         size += c->sources.items[c->at + i]->size;
-                if (c->n > 1 || c->sum.dropped > dropped || c->cleaned->size != size)
+                if (c->n > 1 || c->sum.dropped > dropped || c->cleaned->size != size ||
+                    moved_batch_has_more_evidence(c->cleaned, c->sources.items[c->at]))
                         return 1;
                 segment_unlink(c->cleaned); /* it is the same */
                 c->cleaned = segment_unref(c->cleaned);

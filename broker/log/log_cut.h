@@ -15,8 +15,9 @@ void log_save_cut(struct segment *s, int64_t position, int64_t offset);
 int64_t partition_log_take_committed_end(struct partition_log *l);
 
 /* Of two batches that overlap, recovery cuts the second, but the first may be the one with the wrong offset.
- * That suspect batch stays until the partition has a leader, because only a follower can fetch it again.
- * Returns the end offset without it. Needs the partition's lock. */
+ * So may a batch that contradicts the index, or a last one that follows a gap (log/moved_batch.h). A suspect
+ * batch stays until the partition has a leader, because only a follower can fetch it again.
+ * Returns the end offset without it and its successors. Needs the partition's lock. */
 int64_t partition_log_trusted_end(const struct partition_log *l);
 /* The same, and from then on no batch is suspect. Call before the first append. */
 int64_t partition_log_take_trusted_end(struct partition_log *l);

@@ -41,7 +41,7 @@ void log_mark_gaps(struct partition_log *l)
 {
         char path[PATH_MAX];
 
-        atomic_store(&l->has_written_gaps, true);
+        atomic_store(&l->has_gaps, true);
         if (!atomic_load(&l->has_purge_file)) /* with this mark, a missing file counts as lost */
                 log_refresh_purge(l);
         if (log_path(l, GAPS_MARK, path) == 0)
@@ -276,14 +276,14 @@ int partition_log_find_holes(struct partition_log *l, bool shrank)
 
 /* --- opening --- */
 
-static bool differ_in_one_bit(int64_t a, int64_t b)
+bool differ_in_one_bit(int64_t a, int64_t b)
 {
         return __builtin_popcountll((uint64_t)(a ^ b)) == 1;
 }
 
 static bool may_have_gaps(const struct partition_log *l)
 {
-        return atomic_load(&l->clean_offset) > 0 || log_has_gaps_mark(l);
+        return atomic_load(&l->clean_offset) > 0 || atomic_load(&l->has_gaps);
 }
 
 /* @expected: where the batch before @last ends. A gap alone proves nothing if compaction may have left it. */
@@ -301,11 +301,17 @@ static bool offset_is_wrong(const struct partition_log *l, const struct batch_me
 }
 
 /* A gap before a batch and an overlap behind it: its offset was raised, or the next one's was lowered. If the
- * two would overlap even without the gap, it is certainly the next one that is wrong. */
+ * two would overlap even without the gap, it is certainly the next one that is wrong.
+ *
+ * Without an overlap, one bit may explain the gap as well as compaction does. A leader appends no gaps, so a
+ * replica whose last batch really follows one was still catching up, and loses nothing by the suspicion. */
 static bool offset_is_suspect(const struct partition_log *l, const struct batch_meta *last, int64_t expected)
 {
-        return last->base_offset > expected &&
-               expected + (last->last_offset - last->base_offset) < l->overlap_offset;
+        if (last->base_offset <= expected)
+                return false;
+        if (l->overlap_offset == 0)
+                return differ_in_one_bit(last->base_offset, expected);
+        return expected + (last->last_offset - last->base_offset) < l->overlap_offset;
 }
 
 /* The checkpoint is written before an epoch's first batch. */
@@ -337,7 +343,7 @@ int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *sto
         if (expected < l->synced_end)
                 log_save_cut(s, last.position, expected);
         if (!is_wrong) {
-                l->suspect_offset = expected;
+                l->suspect_offset = MIN(l->suspect_offset, expected);
                 return 0;
         }
         slog_warning("log-cut", "truncated the log at a batch with a wrong offset or leader epoch",

@@ -7,6 +7,8 @@
 /* --- log_damage.c --- */
 /* Whether @error, from reading a segment that the log lists, means that stored bytes are wrong or gone. */
 bool log_error_is_damage(int error);
+/* Whether a flipped bit can have made one number of the other. */
+bool differ_in_one_bit(int64_t a, int64_t b);
 /* Marks @s as damaged, and logs @cause unless it is NULL or the damage is known. Any thread. */
 void log_note_damage(struct segment *s, int64_t offset, const char *cause);
 /* The same if log_error_is_damage(@error). */

@@ -2,6 +2,7 @@
  * content lock keeps truncation away. */
 #include "log/dir_readers.h"
 #include "log/log_damage_internal.h"
+#include "log/moved_batch.h"
 
 #include <errno.h>
 
@@ -77,7 +78,11 @@ static int copy(struct segment *s, int64_t position, int64_t offset, size_t want
         int r = segment_read(s, position, want, rd->out);
 
         if (r == 0)
+                r = moved_batch_check(s, offset, position, rd->out->data + start, &want);
+        if (r == 0) {
+                rd->out->len = start + want;
                 r = trim(s, position, offset, start, rd);
+        }
         if (r < 0) {
                 rd->out->len = start;
                 return r;
@@ -171,6 +176,8 @@ static int read_segment(struct segment *s, int64_t offset, int64_t next, struct 
         r = segment_locate(s, offset, &b);
         if (r == -ENXIO && (damaged || next == INT64_MAX))
                 return -EBADMSG; /* no reader may skip lost records */
+        if (r == -ENXIO)
+                return moved_batch_check(s, offset, s->size, NULL, &(size_t){0}) ?: r;
         if (r == 0 && b.base_offset != offset)
                 r = check_before(s, offset, &b);
         if (r == 0 && b.last_offset >= rd->segment_end)

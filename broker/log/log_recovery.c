@@ -20,6 +20,7 @@
 #include "log/log_cut.h"
 #include "log/log_dir.h"
 #include "log/log_repair.h"
+#include "log/moved_batch.h"
 #include "wire/record_batch.h"
 
 #define SCAN_WINDOW 262144
@@ -87,7 +88,7 @@ static int restore_indexes(struct partition_log *l, const struct log_dir_listing
                         continue;
                 slog_notice("index-rebuilt", "rebuilding a missing segment index", SL_STR("dir", l->dir),
                             SL_INT("segment", s->base_offset));
-                r = segment_rebuild_indexes(s, &end);
+                r = moved_batch_suspect(s, 0) ?: segment_rebuild_indexes(s, &end);
                 if (r == 0 || r == -EBADMSG || r == -ENODATA) /* a damaged log is found by who reads it */
                         r = segment_seal(s);
                 if (r < 0)
@@ -180,8 +181,10 @@ static int scan_batches(struct scan *sc, struct segment *s, int64_t position, in
 static int scan_segment(struct scan *sc, struct segment *s, int64_t position)
 {
         int64_t good = position;
-        int r = position == 0 ? segment_reset_indexes(s) : 0;
+        int r = position == 0 ? moved_batch_suspect(s, 0) : 0;
 
+        if (r == 0 && position == 0)
+                r = segment_reset_indexes(s);
         if (r == 0)
                 r = txn_index_truncate(s, sc->end);
         if (r == 0)
@@ -290,7 +293,9 @@ static int skip_synced(struct segment *s, int64_t recovery_point, int64_t *ret_p
         if (recovery_point <= s->base_offset || segment_locate(s, recovery_point - 1, &before) < 0 ||
             before.last_offset != recovery_point - 1)
                 return 0;
-        r = segment_keep_indexes(s, before.position + before.size, recovery_point);
+        r = moved_batch_suspect(s, before.position);
+        if (r == 0)
+                r = segment_keep_indexes(s, before.position + before.size, recovery_point);
         if (r == 0) {
                 *ret_position = before.position + before.size;
                 *ret_offset = recovery_point;
@@ -341,7 +346,7 @@ static int load_clean(struct partition_log *l, int64_t *ret_end)
         int r = segment_load_tail(s, &end);
 
         if (r == -EBADMSG || r == -ENODATA || r == -ENOENT) /* of the log, or only of its indexes? */
-                r = segment_rebuild_indexes(s, &end);
+                r = moved_batch_suspect(s, 0) ?: segment_rebuild_indexes(s, &end);
         if (r == 0)
                 r = log_producers_load(l, end, &from);
         /* The one of the clean close may have been damaged since, and have been the only one. */
@@ -559,6 +564,7 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
                 return r;
         atomic_store(&l->start_offset, l->segments.items[0]->base_offset);
         l->synced_end = recovery_point;
+        atomic_store(&l->has_gaps, log_has_gaps_mark(l));
         r = load_epochs(l, &known_start);
         if (r == 0 && !clean)
                 r = log_accept_gaps(l, recovery_point, swapped, &gaps_end);

@@ -74,7 +74,7 @@ int log_repair_begin(struct partition_log *l, int64_t from, struct log_repair **
         p->old = segment_ref(l->segments.items[at]);
         p->generation = l->generation;
         p->segment_bytes = l->config.segment_bytes;
-        p->compacted = l->config.cleanup & CLEANUP_COMPACT || log_has_gaps_mark(l) ||
+        p->compacted = l->config.cleanup & CLEANUP_COMPACT || atomic_load(&l->has_gaps) ||
                        p->old->base_offset < atomic_load(&l->clean_offset);
         p->stored = p->next = p->old->base_offset;
         p->end = l->segments.items[at + 1]->base_offset;

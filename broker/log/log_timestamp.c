@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "log/decompress.h"
+#include "log/moved_batch.h"
 #include "wire/record_batch.h"
 
 /* A batch is unpacked to at most this: who asks for a time must not cost more than who sent the batch paid.
@@ -74,7 +75,8 @@ static int load_and_search(struct segment *s, const struct batch_meta *meta, con
         r = segment_read(s, meta->position, (size_t)meta->size, &bytes);
         if (r == 0)
                 r = record_batch_parse(bytes.data, bytes.len, &b);
-        if (r == 0 && record_batch_check(&b) < 0) {
+        if (r == 0 && (record_batch_check(&b) < 0 ||
+                       moved_batch_check(s, INT64_MAX, meta->position, bytes.data, &bytes.len) == -EBADMSG)) {
                 r = -EBADMSG;
                 log_note_read_error(s, meta->base_offset, r);
         }

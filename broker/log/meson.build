@@ -1,5 +1,6 @@
 log_lib = static_library('log', files(
-        'cache_load.c', 'consumer_read.c', 'dir_readers.c', 'disk_queue.c', 'last_page.c', 'newest_batch.c', 'page_cache.c', 'read_attempt.c', 'write_behind.c',
+        'cache_load.c', 'consumer_read.c', 'dir_readers.c', 'disk_queue.c', 'last_page.c', 'moved_batch.c',
+        'newest_batch.c', 'page_cache.c', 'read_attempt.c', 'write_behind.c',
         'batch_cursor.c', 'checked_file.c', 'checkpoint.c', 'checkpoint_sum.c', 'codec_stream.c', 'compaction_core.c', 'compress.c', 'decompress.c', 'epoch_cache_core.c', 'file_cache.c', 'integrity_core.c', 'key_offsets_core.c', 'log_append.c', 'log_compaction.c', 'log_damage.c', 'log_dir.c', 'log_gaps.c', 'log_manager.c',
         'log_manager_checkpoints.c', 'log_manager_failure.c', 'log_manager_files.c', 'log_manager_inventory.c', 'log_manager_load.c', 'log_producers.c',
         'log_cut.c', 'log_purge.c', 'log_read.c', 'log_recovery.c', 'log_reindex.c', 'log_repair.c', 'log_retention.c', 'log_set_aside.c', 'log_timestamp.c', 'log_topic_id.c', 'log_transactions.c',

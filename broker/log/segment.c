@@ -297,8 +297,35 @@ static void note_in_indexes(struct segment *s, const struct batch_meta *b)
         s->bytes_since_index = 0;
 }
 
+static void note_offset(struct segment *s, int64_t last_offset, int64_t position)
+{
+        char path[PATH_MAX];
+
+        path[0] = '\0';
+        if (sparse_index_appends_in_memory(&s->offsets) || segment_own_path(s, SEGMENT_SUFFIX_INDEX, path) == 0)
+                offset_index_append(&s->offsets, path, (int32_t)(last_offset - s->base_offset),
+                                    (int32_t)position);
+}
+
+/* See log/moved_batch.h. The time index gets no such entries, which would more than double their cost. */
+static void note_gap(struct segment *s, const struct batch_meta *b)
+{
+        if (b->position > 0)
+                note_offset(s, s->newest_last_offset, s->newest_position);
+        note_offset(s, b->last_offset, b->position);
+}
+
+static bool follows_gap(const struct segment *s, const struct batch_meta *b)
+{
+        if (b->position == 0)
+                return b->base_offset > s->base_offset;
+        return s->newest_position >= 0 && b->base_offset > s->newest_last_offset + 1;
+}
+
 static void note_locked(struct segment *s, const struct batch_meta *b)
 {
+        if (follows_gap(s, b))
+                note_gap(s, b);
         note_maxima(s, b);
         if (b->attributes & RECORD_ATTR_TRANSACTIONAL)
                 atomic_store_explicit(&s->txns.transactional, true, memory_order_relaxed);
@@ -307,6 +334,7 @@ static void note_locked(struct segment *s, const struct batch_meta *b)
         s->bytes_since_index += b->size;
         s->newest_position = b->position;
         s->newest_base_offset = b->base_offset;
+        s->newest_last_offset = b->last_offset;
 }
 
 void segment_note_batch(struct segment *s, const struct batch_meta *b)

@@ -76,6 +76,7 @@ struct segment {
         int64_t max_timestamp;             /* -1: none. Of a sealed segment: segment_read_max_timestamp() */
         int64_t max_timestamp_last_offset; /* of the batch that has it */
         int64_t newest_position, newest_base_offset; /* the batch appended last; -1: unknown */
+        int64_t newest_last_offset;                  /* only if that is known */
         struct {
                 int32_t offset, position; /* of batches that readers want next; position 0: none */
         } hints[SEGMENT_HINTS];

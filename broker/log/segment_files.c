@@ -151,6 +151,18 @@ int segment_rebuild_indexes(struct segment *s, int64_t *ret_end_offset)
         return bad;
 }
 
+/* After a kill one index may have been written further than the other, and a gap has entries only in the
+ * offset index: the time index says nothing of what follows the batch of its last entry. */
+static void begin_at_time_entry(struct segment *s, int64_t *position)
+{
+        struct batch_meta b;
+
+        if (s->max_timestamp < 0)
+                *position = 0;
+        else if (segment_locate(s, s->max_timestamp_last_offset, &b) == 0)
+                *position = MIN(*position, b.position);
+}
+
 /* After a cut: the largest timestamp is what the time index says, or one of the batches behind its last
  * entry. */
 static int reload_maxima(struct segment *s)
@@ -160,6 +172,8 @@ static int reload_maxima(struct segment *s)
 
         if (r == 0)
                 r = read_first_timestamp(s);
+        if (r == 0 && atomic_load(&log_of_segment(s)->has_gaps))
+                begin_at_time_entry(s, &position);
         if (r == 0)
                 r = note_from(s, position, &end_offset);
         return r == -EBADMSG || r == -ENODATA ? segment_rebuild_indexes(s, &end_offset) : r;
@@ -202,18 +216,6 @@ static int check_indexes(struct segment *s)
                 r = sparse_index_check(&s->times, path);
         pthread_mutex_unlock(&s->lock);
         return r;
-}
-
-/* After a kill one index may have been written further than the other: the time index says nothing of what
- * follows the batch of its last entry. */
-static void begin_at_time_entry(struct segment *s, int64_t *position)
-{
-        struct batch_meta b;
-
-        if (s->max_timestamp < 0)
-                *position = 0;
-        else if (segment_locate(s, s->max_timestamp_last_offset, &b) == 0)
-                *position = MIN(*position, b.position);
 }
 
 int segment_keep_indexes(struct segment *s, int64_t position, int64_t offset)

@@ -338,6 +338,40 @@ int offset_index_after(struct sparse_index *x, const char *path, int32_t offset,
         return r;
 }
 
+int offset_index_count_before(struct sparse_index *x, const char *path, int32_t position, uint32_t *ret)
+{
+        struct entry e;
+
+        return count_upto(x, path, BY_POSITION, (int64_t)position - 1, ret, &e);
+}
+
+int offset_index_copy(struct sparse_index *x, const char *path, uint32_t first, struct offset_entry *out,
+                      uint32_t max)
+{
+        static_assert(sizeof(*out) == OFFSET_INDEX_ENTRY);
+        cleanup_with(closep) int fd = -1;
+        uint32_t n;
+        int r = sparse_index_load(x, path);
+
+        if (r < 0 || first >= x->n)
+                return r;
+        n = MIN(max, (first < x->tail_first ? x->tail_first : x->n) - first);
+        if (first >= x->tail_first) {
+                memcpy(out, tail_at(x, first), n * sizeof(*out));
+        } else {
+                fd = file_cache_open(path, O_RDONLY);
+                r = fd < 0 ? fd : fs_pread_full(fd, out, n * sizeof(*out), (int64_t)first * OFFSET_INDEX_ENTRY);
+                if (r < 0)
+                        return r;
+        }
+        for (uint32_t i = 0; i < n; i++) {
+                struct entry e = entry_decode(x, (const uint8_t *)&out[i]);
+
+                out[i] = (struct offset_entry){e.offset, e.position};
+        }
+        return (int)n;
+}
+
 int time_index_floor(struct sparse_index *x, const char *path, int64_t timestamp, int64_t *ret_timestamp,
                      int32_t *ret_offset)
 {

@@ -6,7 +6,8 @@
  * batch with this last offset. Both columns grow strictly.
  *
  * An index is a hint: whoever follows it checks what it finds in the log, so a damaged index costs time and
- * never answers wrongly. A failure to write one is therefore never an error of an append.
+ * never answers wrongly. A failure to write one is therefore never an error of an append. In a compacted log,
+ * the offset index is also evidence; see log/moved_batch.h.
  *
  * New entries stay in memory and are written out a few at a time; the newest remain in memory for the readers
  * at the tail. A segment nobody writes to costs no memory: entries are looked up in the file.
@@ -62,6 +63,15 @@ int offset_index_floor_position(struct sparse_index *x, const char *path, int32_
  * none. */
 int offset_index_after(struct sparse_index *x, const char *path, int32_t offset, int32_t position,
                        int32_t *ret_position) must_check;
+/* The number of entries whose position is < @position. */
+int offset_index_count_before(struct sparse_index *x, const char *path, int32_t position, uint32_t *ret)
+        must_check;
+struct offset_entry {
+        int32_t offset, position;
+};
+/* Copies up to @max entries, from number @first on. Returns how many, which is 0 only at the end. */
+int offset_index_copy(struct sparse_index *x, const char *path, uint32_t first, struct offset_entry *out,
+                      uint32_t max) must_check;
 /* The entry with the largest timestamp <= @timestamp; -ENOENT when there is none. */
 int time_index_floor(struct sparse_index *x, const char *path, int64_t timestamp, int64_t *ret_timestamp,
                      int32_t *ret_offset) must_check;

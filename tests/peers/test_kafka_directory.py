@@ -1,5 +1,6 @@
 """Stepdown starts on the log directory of a real Apache Kafka broker that is running or was killed, and the reverse."""
 
+import struct
 import subprocess
 import unittest
 
@@ -11,18 +12,20 @@ from harness import PATIENT, ClusterCase
 TIER = "monthly"
 
 
+def kcat(broker, *args, text=""):
+    command = ["kcat", "-b", broker.address, "-t", "compacted", *args]
+    return subprocess.run(command, input=text, capture_output=True, text=True, timeout=120, check=True).stdout
+
+
+def records(broker, start=0):
+    return set(kcat(broker, "-C", "-eq", "-o", str(start), "-f", "%o %k\n").splitlines())
+
+
 class KafkaDirectory(ClusterCase):
     brokers = 1
     sidecars = False
     unwritten = ("recovery-point", "replication")
     delete_delay_ms = 0
-
-    def kcat(self, broker, *args, text=""):
-        command = ["kcat", "-b", broker.address, "-t", "compacted", *args]
-        return subprocess.run(command, input=text, capture_output=True, text=True, timeout=120, check=True).stdout
-
-    def records(self, broker):
-        return set(self.kcat(broker, "-C", "-eq", "-f", "%o %k\n").splitlines())
 
     def start_kafka(self):
         try:
@@ -50,11 +53,11 @@ class KafkaDirectory(ClusterCase):
         )  # fmt: skip
         self.assertEqual(r.returncode, 0, r.stderr)
         lines = "".join(f"{'hot' if i % 3 else i}:value\n" for i in range(300))
-        self.kcat(kafka, "-P", "-K:", "-X", "batch.num.messages=1", text=lines)
+        kcat(kafka, "-P", "-K:", "-X", "batch.num.messages=1", text=lines)
         active = max(int(p.stem) for p in (data / "compacted-0").glob("*.log"))
         checkpoint = data / "cleaner-offset-checkpoint"
         c.wait_for("Kafka has compacted the log", lambda: f"compacted 0 {active}\n" in checkpoint.read_text())
-        before = self.records(kafka)
+        before = records(kafka)
         self.assertTrue(100 < len(before) < 200, before)
 
         stepdown = c.Broker(self.cluster, 2)
@@ -70,7 +73,7 @@ class KafkaDirectory(ClusterCase):
         self.cluster.brokers[-1] = stepdown
         stepdown.start()
         self.cluster.wait_in_sync()
-        self.assertEqual(self.records(stepdown), before)
+        self.assertEqual(records(stepdown), before)
 
 
 class UnfinishedCleanerPass(KafkaDirectory):
@@ -115,6 +118,38 @@ class StepdownDirectory(ClusterCase):
         self.assertEqual(self.cluster[1].stop(), 0)
         txn_link.wait_committed(self.cluster, "t", values)
         self.assertTrue(any(data.glob("*-stray/*.log")))
+
+
+class CompactedByStepdown(ClusterCase):
+    brokers = 2
+    sidecars = False
+    config = {**PATIENT, "log.cleaner.backoff.ms": 100, "log.flush.offset.checkpoint.interval.ms": 300}
+
+    def test_kafka_serves_a_compacted_log_with_index_entries_at_its_gaps(self):
+        try:
+            kafka_peer.jars()
+        except kafka_peer.Missing as e:
+            self.skipTest(str(e))
+        broker = self.cluster[2]
+        r = self.cluster.client(
+            "topics", "create", "compacted", "--replica-assignment-list", 2, "--bootstrap", self.cluster.bootstrap,
+            "--config", "cleanup.policy=compact,segment.bytes=1024,min.cleanable.dirty.ratio=0",
+        )  # fmt: skip
+        self.assertEqual(r.returncode, 0, r.stderr)
+        lines = "".join(f"{i if i % 3 == 1 else 'hot'}:value\n" for i in range(300))
+        kcat(broker, "-P", "-K:", "-X", "batch.num.messages=1", text=lines)
+        c.wait_for("the log is compacted", lambda: len(records(broker)) < 120)
+        self.assertEqual(broker.stop(), 0)
+        first_entry = (broker.dir / f"data/compacted-0/{0:020}.index").read_bytes()[:8]
+        self.assertEqual(first_entry, struct.pack(">ii", 1, 0))
+
+        kafka = self.cluster.brokers[-1] = kafka_peer.KafkaBroker(self.cluster, 2)
+        kafka.configure(PATIENT)
+        kafka.start()
+        self.cluster.wait_brokers(2)
+        c.wait_for("Kafka leads", lambda: [p["leader"] for p in self.cluster.partitions("compacted") or []] == [2])
+        for start in (0, 2, 100):
+            self.assertLessEqual({f"{i} {i}" for i in range(start, 300) if i % 3 == 1}, records(self.cluster[1], start))
 
 
 if __name__ == "__main__":
