@@ -106,6 +106,9 @@ void partition_go_offline(struct partition *p, int r)
 
 bool partition_lease_valid(const struct partition *p)
 {
+        /* The session has outlasted the hang, so it does not show that this broker still leads. */
+        if (atomic_load(&p->env->out_of_service))
+                return false;
         return !p->env->lease_valid || p->env->lease_valid(p->env->userdata);
 }
 

@@ -135,8 +135,8 @@ void replica_manager_depose(struct replica_manager *m, const char *topic, int32_
 /* While @doubtful, other brokers may lead this broker's partitions although no LeaderAndIsr has said so. [any
  * thread] */
 void replica_manager_doubt_leadership(struct replica_manager *m, bool doubtful);
-/* While @is_out, other brokers have taken over from this one, whose disk hangs. Its coordinators then serve
- * nothing, because their state may be outdated. [any thread] */
+/* While @is_out, other brokers may have taken over from this one, whose disk has hung. Its lease then does
+ * not count, and its coordinators serve nothing, because their state may be outdated. [any thread] */
 void replica_manager_set_out_of_service(struct replica_manager *m, bool is_out);
 /* When this broker last took part in a planned transfer of its leadership (clock_mono_ms()); 0: never. [any
  * thread] */

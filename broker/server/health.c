@@ -47,8 +47,9 @@ static void turn_clients_away(struct server *s, bool wanted)
         for (size_t i = 0; i < s->config->named.n; i++)
                 ports[i] = s->listening.items[i].bound_port;
         atomic_store(&h->out_of_service, wanted);
-        /* A network thread can accept a connection before turn_away.c does. */
-        replica_manager_set_out_of_service(s->replicas, wanted);
+        /* A network thread can accept a connection before turn_away.c does. Afterwards, a client can
+         * reconnect before the controller does. */
+        deposal_set_hung(h->deposal, wanted);
         if (!wanted)
                 h->turn_away = turn_away_end(h->turn_away);
         else if (h->turn_away)

@@ -3,6 +3,7 @@
 The faults are simulated: a preloaded library blocks or fails writes, and a proxy stops passing bytes.
 """
 
+import contextlib
 import signal
 import unittest
 
@@ -17,6 +18,7 @@ from tcp_proxy import PASS, SILENT, Proxy
 CONFIG = {**PATIENT, "broker.health.timeout.ms": 1000, "offsets.topic.num.partitions": 3,
           "transaction.state.log.num.partitions": 3, "log.segment.bytes": 16384}
 GROUP, TRANSACTION = 0, 1
+NOT_LEADER, NOT_COORDINATOR = 6, 16
 
 
 class HealthCase(ClusterCase):
@@ -131,6 +133,43 @@ class Disks(HealthCase):
         self.undo(victim.id)
         self.fault.unlink()
         self.wait_returned(victim, "hung")
+
+    def test_a_resumed_disk_serves_nothing_that_has_moved(self):
+        controller = self.cluster.controller()
+        victim, other = (b for b in self.cluster.brokers if b is not controller)
+        self.place("resumed", [[victim.id, other.id, controller.id]])
+        self.place("stayed", [[victim.id]])
+        self.coordinator("k0", GROUP, victim)
+        self.cluster.wait_in_sync()
+        group = c.wait_for("it coordinates a group", lambda: next(
+            (f"r{i}" for i in range(20) if self.coordinator(f"r{i}", GROUP, victim) is victim), None))
+        with GroupLink(victim, group) as link:
+            c.wait_for("an offset is committed", lambda: link.commit("resumed", {0: 7}) == 0)
+
+        def commit_elsewhere():
+            if (found := self.coordinator(group, GROUP, other)) is victim:
+                return False
+            with GroupLink(found, group) as link:
+                return link.commit("resumed", {0: 8}) == 0
+
+        def serves_what_stayed():
+            with contextlib.suppress(EOFError, ConnectionError), Link(victim, 60) as link:
+                return link.produce("stayed", k.batch([b"x"]))["error"] == 0
+
+        self.fault.write_text(f"hang:{victim.dir}/data")
+        c.wait_for("it turns its clients away", lambda: self.health(victim) == ("disk_hung", True))
+        c.wait_for("the next coordinator has a later offset", commit_elsewhere)
+        c.wait_for("the partition has moved", lambda: not self.leaders(victim.id, "resumed"))
+        controller.freeze()  # so that no LeaderAndIsr arrives
+        self.addCleanup(controller.signal, signal.SIGCONT)
+        self.fault.unlink()
+        c.wait_for("it accepts clients again", serves_what_stayed)
+        with GroupLink(victim, group) as link:
+            self.assertEqual(link.committed("resumed"), (NOT_COORDINATOR, -1))
+            self.assertEqual(link.produce("resumed", k.batch([b"x"]), acks=1)["error"], NOT_LEADER)
+        controller.signal(signal.SIGCONT)
+        self.wait_returned(victim, "resumed")
+        self.cluster.client("topics", "delete", "stayed", "--bootstrap", self.cluster.bootstrap, check=True)
 
     def test_every_verdict_names_a_full_disk(self):
         victim = next(b for b in self.cluster.brokers if b is not self.cluster.controller())
