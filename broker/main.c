@@ -16,6 +16,7 @@
 #include "config/config.h"
 #include "config/kafka_keys.h"
 #include "config/variables.h"
+#include "server/private_tmp.h"
 #include "server/server.h"
 
 #define MAX_OVERRIDES     64
@@ -198,6 +199,8 @@ int main(int argc, char **argv)
         (void)umask(umask(S_IRWXO) | S_IRWXO); /* other users of the host must not read the records */
         config_environment_warn(&variables);
         r = broker_config_load(a.config, a.overrides, &c, &error);
+        if (r == 0)
+                r = private_tmp_check(&c, &error);
         if (a.check)
                 r = check(&c, r == 0, &error);
         if (r < 0)

@@ -32,6 +32,7 @@ broker_lib = static_library('broker', files(
         'server/listening.c',
         'server/missed_deletions.c',
         'server/peers.c',
+        'server/private_tmp.c',
         'server/restore_probe.c',
         'server/server.c',
         'server/session.c',

@@ -31,6 +31,21 @@ class Installed(HostsCase):
         self.assertRegex(text, r"Subject: Broker 1 is drained")
         self.assertIn("man:stepdown(1)", text)
 
+    def test_logs_in_the_private_tmp_prevent_the_start(self):
+        check = "/usr/sbin/stepdown-broker --check-config --config /etc/stepdown/broker.yaml"
+        private = "systemd-run --wait --pipe -p PrivateTmp=yes"
+        self.sh(3, "ln -sfn /var/tmp /srv/link", check=True)
+        for command, status in ((f"{private} {check} --set log.dirs=/srv/a,/srv/link/b/c", 64),
+                                (f"{private} sh -c '{check} --set log.dirs=/tmp/a; exit'", 0),
+                                (f"systemd-run --wait --pipe {check} --set log.dirs=/tmp/a", 0),
+                                (f"{check} --set log.dirs=/tmp/a", 0)):
+            self.assertEqual(self.sh(3, command).returncode, status, command)
+        self.systemctl(3, "stop", BROKER)
+        self.rewrite(3, "broker.yaml", lambda text: re.sub(r"(?m)^log.dirs:.*\n", "", text) + "log.dirs: /tmp/logs\n")
+        self.assertNotEqual(self.systemctl(3, "start", BROKER, check=False).returncode, 0)
+        self.assertEqual(self.show(3, "ExecMainStatus"), "64")
+        c.wait_for("the journal has the cause", lambda: "deletes at every stop; set log.dirs" in self.journal(3))
+
     def test_unattended_upgrades_restart_no_broker(self):
         names = ["stepdown-broker.service", "kafka.service", "stepdown-sidecar.service", "ssh.service"]
         r = self.cluster.exec(1, "perl", "-e", NEEDRESTART, *names)
