@@ -92,6 +92,23 @@ class Credentials(unittest.TestCase):
         self.assertNotIn(self.files()["ca.key"], data.values())
         self.assertEqual(secret["metadata"]["namespace"], "123")
 
+    def test_the_gate_is_added_without_the_key_of_the_ca_and_needs_no_renewal(self):
+        self.write("--namespace", "123")
+        shutil.rmtree(self.dir / "gate")
+        key, before = (self.dir / "ca.key").rename(self.dir.parent / "ca.key"), self.files()
+        self.write("--namespace", "123")
+        key.rename(self.dir / "ca.key")
+        files = self.files()
+        self.assertLess(before.items(), files.items())
+        secret = yaml.safe_load(files["gate/secret.yaml"])
+        self.assertEqual({name: base64.b64decode(value) for name, value in secret["data"].items()},
+                         {name: files[f"gate/{name}"] for name in ("tls.crt", "tls.key")})
+        self.assertEqual(yaml.safe_load(files["gate/values.yaml"]), {"evictionGate": {
+            "secretName": secret["metadata"]["name"], "token": files["gate/token"].decode(),
+            "caBundle": files["gate/ca.crt"].decode()}})
+        self.assertTrue(self.verifies("gate", "-CAfile", "gate/ca.crt", "-verify_hostname", "stepdown-gate.123.svc"))
+        self.assertEqual(self.write("--namespace", "123", days=3000), ["cluster/tls.crt", "secret.yaml"])
+
     def test_a_ca_without_its_key_is_not_replaced(self):
         self.write("--hosts", "b1")
         (self.dir / "ca.key").unlink()

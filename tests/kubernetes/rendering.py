@@ -1,6 +1,7 @@
 """A chart renders the same with `helm install`, `helm upgrade` and `helm template`, apart from generated secrets
 and the hooks that only Helm can run."""
 
+import json
 import re
 import unittest
 from collections.abc import Callable
@@ -8,6 +9,9 @@ from pathlib import Path
 from typing import Any
 
 import yaml
+
+# What `helm template` requires for the brokers' chart.
+OWN_GATE = {"secretName": "stepdown-gate", "caBundle": "any", "token": "t" * 24}
 
 
 def objects(text: str) -> dict[tuple[str, str], Any]:
@@ -32,13 +36,17 @@ def without_helms_own(installed: dict[tuple[str, str], Any]) -> dict[tuple[str, 
 
 def assert_same_as_template(case: unittest.TestCase, helm: Callable[..., str], release: str, chart: Path,
                             directory: Path) -> None:
-    """Compares the release's latest revision and its hooks. @helm runs Helm, and returns its output."""
+    """Compares the release's latest revision and its hooks. The brokers' chart needs OWN_GATE, so there it is an
+    upgrade that adds only those values. @helm runs Helm, and returns its output."""
     values = directory / "installed-values.json"
     values.write_text(helm("get", "values", release, "--output=json"))
-    installed = objects(helm("get", "manifest", release) + helm("get", "hooks", release))
-    rendered = objects(helm("template", release, chart, "--values", values))
     if release == "stepdown":
-        installed = without_helms_own(installed)
+        values.write_text(json.dumps({"evictionGate": OWN_GATE} | json.loads(values.read_text())))
+        upgrade = json.loads(helm("upgrade", release, chart, "--values", values, "--dry-run=server", "--output=json"))
+        installed = without_helms_own(objects("\n---\n".join(x["manifest"] for x in (upgrade, *upgrade["hooks"]))))
+    else:
+        installed = objects(helm("get", "manifest", release) + helm("get", "hooks", release))
+    rendered = objects(helm("template", release, chart, "--values", values))
     case.assertCountEqual(installed, rendered)
     for name, document in rendered.items():
         case.assertEqual(installed[name], document, name)

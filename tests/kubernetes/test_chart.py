@@ -1,6 +1,8 @@
 """The Helm chart's output: equal to the kustomize overlays, valid for the API, and clear about bad values."""
 
+import base64
 import json
+import os
 import shutil
 import subprocess
 import tempfile
@@ -11,7 +13,9 @@ import yaml
 
 import cluster as c
 import rendering
+from existing_unit import commands, first_block
 from kubelet_runner import find, load_manifests
+from rendering import OWN_GATE
 
 CHART = c.ROOT / "manifests" / "helm" / "stepdown"
 LIKE_OVERLAYS = {"image": "stepdown", "zookeeper": {"connect": "zookeeper:2181"}, "antiAffinity": "preferred",
@@ -30,6 +34,7 @@ EVERYTHING = {
 
 
 def template(values, namespace="default", *options):
+    values = values | {"evictionGate": OWN_GATE | values.get("evictionGate", {})}
     command = ["helm", "template", "x", CHART, "--namespace", namespace, "--values", "-", *options]
     return subprocess.run(command, input=json.dumps(values), capture_output=True, text=True, check=False)
 
@@ -57,7 +62,9 @@ def comparable(documents):
             broker["env"] = [e for e in broker["env"] if e["name"] not in ("POD_IP", "STEPDOWN_ADMIN_ADVERTISED")]
             # Kustomize cannot generate the gate's token.
             pod["spec"]["volumes"] = [v for v in pod["spec"]["volumes"] if v["name"] not in ("config", "gate-token")]
-            sidecar = pod["spec"]["initContainers"][0]
+            # It has no container that watches the gate's Secret either.
+            (sidecar,) = pod["spec"]["initContainers"] = [x for x in pod["spec"]["initContainers"]
+                                                          if x["name"] != "secrets-watch"]
             for key in ("env", "volumeMounts"):
                 sidecar[key] = [item for item in sidecar[key] if "/etc/stepdown-gate-token" not in str(item)]
         elif kind == "NetworkPolicy":  # no value accepts an open overlay, so it limits its clients instead
@@ -169,6 +176,22 @@ class Chart(unittest.TestCase):
         self.assertEqual(*(rendering.objects(template(EVERYTHING, "prod", *options).stdout)
                            for options in ((), ("--is-upgrade",))))
 
+    def test_the_manual_renders_the_same_objects_every_time(self):
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (directory / "manifests").symlink_to(c.ROOT / "manifests")
+        (directory / "values.yaml").write_text(first_block("kubernetes.md", "yaml"))
+        script = 'kubectl() { [ "$*" != "apply -f -" ] || cat >rendered.yaml; }\n' + commands(
+            "A secured cluster on Kubernetes")[1]
+        env = os.environ | {"PATH": f"{c.find_build().resolve()}/sidecar/cli:{os.environ['PATH']}"}
+
+        def render():
+            subprocess.run(["bash", "-eo", "pipefail", "-c", script], cwd=directory, env=env, check=True,
+                           stdout=subprocess.DEVNULL)
+            return (directory / "rendered.yaml").read_text()
+
+        self.assertEqual(text := render(), render())
+        self.assertIn(base64.b64encode((directory / "credentials/gate/ca.crt").read_bytes()).decode(), text)
+
     def test_the_budget_allows_concurrent_stops_only_behind_the_gate(self):
         for gate, budget in ((True, 3), (False, 1)):
             values = {"config": {"drain.slot.max.unavailable": 3}, "evictionGate": {"enabled": gate}}
@@ -189,10 +212,9 @@ class Chart(unittest.TestCase):
         self.assertEqual(admin["authorization"], {"credentials": {"name": "s", "key": "token"}})
 
     def test_every_container_that_checks_the_gate_has_its_token(self):
-        own = {"evictionGate": {"secretName": "gate", "caBundle": "x"}}
         cases = ({"security": {"secretName": "s"}}, 4), ({}, 3)
         for values, count in cases:
-            pods = [d["spec"]["template"]["spec"] for d in self.render(LIKE_OVERLAYS | own | values)
+            pods = [d["spec"]["template"]["spec"] for d in self.render(LIKE_OVERLAYS | values)
                     if d["kind"] in ("Job", "StatefulSet")]
             readers = [str(x) for pod in pods for x in pod["containers"] + pod.get("initContainers", [])
                        if "GATE_LISTENER" in str(x)]
@@ -301,7 +323,7 @@ class Chart(unittest.TestCase):
                 self.assertIn(extra["extraVolumes"][0], pod["volumes"])
                 readers += [x["name"] for x in pod["containers"] + pod.get("initContainers", [])
                             if extra["extraEnv"][0] in x["env"] and extra["extraVolumeMounts"][0] in x["volumeMounts"]]
-        self.assertCountEqual(readers, ["broker", "sidecar", "roll"])
+        self.assertCountEqual(readers, ["broker", "sidecar", "secrets-watch", "roll"])
 
     def test_a_key_that_the_chart_also_sets_is_accepted_if_it_takes_effect(self):
         pod = self.pod({"config": {"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512",
@@ -327,6 +349,7 @@ class Chart(unittest.TestCase):
         shutil.copytree(CHART, parent / "charts/stepdown")
         (parent / "Chart.yaml").write_text(json.dumps({"apiVersion": "v2", "name": "parent", "version": "1.0.0"}))
         (parent / "values.yaml").write_text(json.dumps({"stepdown": EVERYTHING | {
+            "evictionGate": OWN_GATE,
             "enabled": True, "commonLabels": {"team": "a"}, "serviceAccount": {"annotations": {"role": "b"}},
             "resources": limits, "sidecarResources": limits, "roll": {"resources": limits},
             "zookeeper": {"image": "z", "resources": limits}}}))
@@ -378,7 +401,9 @@ class Chart(unittest.TestCase):
             ({"roll": {"automatik": True}}, "automatik"),
             ({"affinity": {"nodeAfinity": {}}}, "nodeAfinity"),
             ({"zookeeper": {"connect": "a", "priorityClass": "x"}}, "priorityClass"),
-            ({"evictionGate": {"secretName": "mine"}}, "set evictionGate.caBundle"),
+            ({"evictionGate": {"caBundle": ""}}, "set evictionGate.caBundle"),
+            ({"evictionGate": {"secretName": ""}}, "-f credentials/gate/values.yaml"),
+            ({"evictionGate": {"token": ""}}, "-f credentials/gate/values.yaml"),
             ({"config": {"authorizer.class.name": "AclAuthorizer"}}, "set admin.secretName"),
             ({"sasl": {"secretName": "a"}}, "set admin.secretName"),
             ({"tls": {"secretName": "a"}, "config": {"ssl.client.auth": "required"}}, "set admin.secretName"),

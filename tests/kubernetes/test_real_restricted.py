@@ -107,6 +107,7 @@ class Restricted(unittest.TestCase):
         self.plane.kubectl("create", "secret", "generic", "admin", "--from-literal=token=secret")
         release = self.chart({
             "image": "localhost/stepdown:test", "replicas": 1, "admin": {"secretName": "admin"},
+            "evictionGate": {"enabled": False},
             "resources": {"requests": {"cpu": "10m", "memory": "64Mi"}},
             "config": {"default.replication.factor": 1, "min.insync.replicas": 1},
             "zookeeper": {"connect": f"{NODE_ADDRESS}:2181/clusters/new"}, "sasl": {"secretName": "users"},

@@ -61,7 +61,8 @@ class SecondDay(ReleaseCase):
 
     def live(self, deploy, deploy_bad_revision):
         self.ca = Authority(self.client.dir)
-        self.values |= VALUES | {"evictionGate": {"secretName": "gate", "caBundle": self.ca.cert.read_text()}}
+        self.values |= VALUES | {"evictionGate": {"secretName": "gate", "caBundle": self.ca.cert.read_text(),
+                                                  "token": "t" * 24}}
         self.put("ResourceQuota", "team", spec={"hard": QUOTA})
         self.put_secrets("first", {"former": "x"})
         deploy()

@@ -30,6 +30,18 @@ class Rendered(SecuredCase):
             self.wait_brokers(3, replacing=before)
             self.await_application()
 
+    def test_the_gate_stays_on_when_the_manifests_are_applied_again(self):
+        def rejection():
+            """Only this webhook fails closed, so its message shows whether the API server reaches the gate."""
+            return self.kubectl("scale", "statefulset/stepdown", "--replicas=2", "--dry-run=server", check=False).stderr
+
+        self.shell(WITH_RENDERED_MANIFESTS)
+        self.wait_ready(self.namespace, 6)
+        self.stepdown("topics", "create", "orders", "--partitions", 1)
+        c.wait_for("the gate responds", lambda: "stepdown decommission" in rejection(), 120, 1)
+        self.shell(WITH_RENDERED_MANIFESTS)
+        self.assertIn("stepdown decommission", rejection())
+
     def test_a_cold_start_closes_the_znodes_only_if_some_may_be_open(self):
         def writes_of_cold_start(**values):
             self.upgrade(replicas=0, **values)

@@ -160,12 +160,12 @@ events: true
 evictionGate:
   enabled: true
   # A Secret with tls.crt and tls.key for stepdown-gate.NAMESPACE.svc. If empty, the chart creates a certificate that is
-  # valid for ten years, and keeps it in upgrades.
+  # valid for ten years, and keeps it in upgrades. `helm template` cannot keep one, so it requires this value and `token`.
+  # `stepdown credentials --namespace` writes both, and caBundle, to gate/values.yaml.
   secretName: ""
   caBundle: ""  # the PEM CA certificate for that Secret
   annotations: {}  # of the webhook configuration, such as cert-manager.io/inject-ca-from in place of caBundle
-  # The token that the API server sends to the gate. If empty, the chart creates one and keeps it in
-  # upgrades. Set it if you render the chart, because each rendering would otherwise replace it.
+  # The token that the API server sends to the gate. If empty, the chart creates one and keeps it in upgrades.
   token: ""
   # Keys of node taints that announce the loss of a node, such as aws-node-termination-handler/spot-itn. A broker on
   # such a node is demoted as leaving. The pods get permission to read nodes.

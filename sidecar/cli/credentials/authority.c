@@ -223,8 +223,8 @@ static bool is_current(gnutls_x509_crt_t c, gnutls_x509_privkey_t key, char *con
 static int issue(const struct authority *ca, const char *path, gnutls_x509_privkey_t key,
                  gnutls_x509_crt_t previous, char *const *names, struct reason *why)
 {
-        const time_t expiry =
-                MIN(time(NULL) + CERTIFICATE_LIFE_S, gnutls_x509_crt_get_expiration_time(ca->certificate));
+        const time_t life_s = ca->is_long_lived ? AUTHORITY_LIFE_S : CERTIFICATE_LIFE_S;
+        const time_t expiry = MIN(time(NULL) + life_s, gnutls_x509_crt_get_expiration_time(ca->certificate));
         cleanup_with(key_freep) gnutls_x509_privkey_t signer = NULL;
         cleanup_with(certificate_freep) gnutls_x509_crt_t c = NULL;
         gnutls_datum_t pem = {0};

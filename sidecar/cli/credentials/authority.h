@@ -10,6 +10,7 @@
 
 struct authority {
         const char *certificate_path, *key_path; /* the caller sets these */
+        bool is_long_lived; /* its certificates last as long as it does, instead of a year */
         gnutls_x509_crt_t certificate;
 };
 

@@ -163,6 +163,31 @@ static int provide_for_namespace(struct job *j)
                                                        &j->why));
 }
 
+/* `helm template` cannot read the cluster, so it needs a certificate and a token that never change. They have
+ * a CA of their own, so that the gate depends on no renewal of the brokers' certificate or of their CA. */
+static int provide_for_gate(struct job *j)
+{
+        cleanup_with(authority_done) struct authority ca = {.certificate_path = GATE_DIR "/ca.crt",
+                                                            .key_path = GATE_DIR "/ca.key",
+                                                            .is_long_lived = true};
+        char service[NAME_MAX_BYTES];
+        int r;
+
+        (void)snprintf(service, sizeof(service), "stepdown-gate.%s.svc", j->o.namespace);
+        r = make_dir(j, GATE_DIR) ?: note(j, ca.certificate_path, authority_open(&ca, &j->why));
+        r = r
+                    ?: note(j, GATE_DIR "/tls.crt",
+                            authority_provide(&ca, GATE_DIR, (char *[]){service, NULL}, &j->why));
+        r = r ?: note(j, GATE_DIR "/token", secret_provide_password(GATE_DIR "/token", "", &j->why));
+        r = r
+                    ?: note(j, GATE_DIR "/secret.yaml",
+                            secret_provide_gate_manifest(GATE_DIR "/secret.yaml", j->o.namespace,
+                                                         authority_id(&ca), &j->why));
+        return r
+                       ?: note(j, GATE_DIR "/values.yaml",
+                               secret_provide_gate_values(GATE_DIR "/values.yaml", &j->why));
+}
+
 static int provide_all(struct job *j)
 {
         static const struct {
@@ -187,7 +212,7 @@ static int provide_all(struct job *j)
                          secret_provide_password(passwords[i].path, passwords[i].prefix, &j->why));
         r = r ?: note(j, "client.properties", secret_provide_client("client.properties", &j->why));
         if (j->o.namespace)
-                return r ?: provide_for_namespace(j);
+                return r ?: provide_for_namespace(j) ?: provide_for_gate(j);
         for (char **host = j->hosts; r == 0 && *host; host++)
                 r = provide_for_host(j, *host);
         if (r == 0)

@@ -8,6 +8,12 @@
 
 #define PASSWORD_BYTES 24
 #define FILE_MAX_BYTES (1024 * 1024)
+#define GATE_SECRET    "stepdown-gate-credentials"
+
+struct secret {
+        const char *name, *dir;
+        const char *const *keys; /* files in @dir; ends with NULL */
+};
 
 static int read_file(const char *path, struct buf *content, struct reason *why)
 {
@@ -23,6 +29,16 @@ static int store(int r, const struct buf *content, const char *path, struct reas
 {
         r = r ?: fs_write_private(path, content->data, content->len);
         return r < 0 ? reason_set(why, "cannot write %s: %s", path, strerror(-r)) : 1;
+}
+
+static int store_if_changed(int r, const struct buf *content, const char *path, struct reason *why)
+{
+        cleanup_with(buf_donep) struct buf previous = {0};
+
+        if (r == 0 && fs_read_file(path, FILE_MAX_BYTES, &previous) == 0 && previous.len == content->len &&
+            memcmp(previous.data, content->data, content->len) == 0)
+                return 0;
+        return store(r, content, path, why);
 }
 
 static bool is_missing(const char *path)
@@ -87,14 +103,14 @@ int secret_provide_client(const char *path, struct reason *why)
         return store(r ?: buf_append_str(&text, "\n"), &text, path, why);
 }
 
-static int append_entry(struct buf *out, const char *key, struct reason *why)
+static int append_entry(struct buf *out, const char *dir, const char *key, struct reason *why)
 {
         cleanup_with(buf_donep) struct buf content = {0};
         gnutls_datum_t encoded = {0};
         char path[64];
         int r;
 
-        (void)snprintf(path, sizeof(path), SHARED_DIR "/%s", key);
+        (void)snprintf(path, sizeof(path), "%s/%s", dir, key);
         if (read_file(path, &content, why) < 0)
                 return -EINVAL;
         r = gnutls_base64_encode2(&(gnutls_datum_t){content.data, (unsigned)content.len}, &encoded);
@@ -103,22 +119,48 @@ static int append_entry(struct buf *out, const char *key, struct reason *why)
         return r < 0 ? reason_set(why, "out of memory") : 0;
 }
 
+static int provide_secret(const struct secret *s, const char *path, const char *namespace, uint32_t ca_id,
+                          struct reason *why)
+{
+        cleanup_with(buf_donep) struct buf text = {0};
+        int r = buf_printf(&text,
+                           "apiVersion: v1\nkind: Secret\nmetadata:\n  name: %s\n"
+                           "  namespace: \"%s\"\ntype: stepdown/only-from-the-directory-of-ca-%08" PRIx32
+                           "\ndata:\n",
+                           s->name, namespace, ca_id);
+
+        for (const char *const *key = s->keys; *key; key++)
+                if (append_entry(&text, s->dir, *key, why) < 0)
+                        return -EINVAL;
+        return store_if_changed(r, &text, path, why);
+}
+
 int secret_provide_manifest(const char *path, const char *namespace, uint32_t ca_id, struct reason *why)
 {
         static const char *const keys[] = {"ca.crt", "tls.crt", "tls.key", "broker",
-                                           "admin",  "token",   "digest"};
-        cleanup_with(buf_donep) struct buf text = {0}, previous = {0};
-        int r = buf_printf(&text,
-                           "apiVersion: v1\nkind: Secret\nmetadata:\n  name: stepdown-credentials\n"
-                           "  namespace: \"%s\"\ntype: stepdown/only-from-the-directory-of-ca-%08" PRIx32
-                           "\ndata:\n",
-                           namespace, ca_id);
+                                           "admin",  "token",   "digest",  NULL};
 
-        for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
-                if (append_entry(&text, keys[i], why) < 0)
-                        return -EINVAL;
-        if (fs_read_file(path, FILE_MAX_BYTES, &previous) == 0 && previous.len == text.len &&
-            memcmp(previous.data, text.data, text.len) == 0)
-                return 0;
-        return store(r, &text, path, why);
+        return provide_secret(&(struct secret){"stepdown-credentials", SHARED_DIR, keys}, path, namespace,
+                              ca_id, why);
+}
+
+int secret_provide_gate_manifest(const char *path, const char *namespace, uint32_t ca_id, struct reason *why)
+{
+        static const char *const keys[] = {"tls.crt", "tls.key", NULL};
+
+        return provide_secret(&(struct secret){GATE_SECRET, GATE_DIR, keys}, path, namespace, ca_id, why);
+}
+
+int secret_provide_gate_values(const char *path, struct reason *why)
+{
+        cleanup_with(buf_donep) struct buf text = {0}, token = {0}, ca = {0};
+        int r;
+
+        if (read_file(GATE_DIR "/token", &token, why) < 0 || read_file(GATE_DIR "/ca.crt", &ca, why) < 0)
+                return -EINVAL;
+        r = buf_append_str(&text, "evictionGate:\n  secretName: " GATE_SECRET "\n  token: \"");
+        r = r ?: append_password(&text, &token);
+        r = r ?: buf_append_str(&text, "\"\n  caBundle: \"");
+        r = r ?: append_as_one_line(&text, &ca);
+        return store_if_changed(r ?: buf_append_str(&text, "\"\n"), &text, path, why);
 }

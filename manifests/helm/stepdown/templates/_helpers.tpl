@@ -96,8 +96,9 @@ app.kubernetes.io/component: broker
 {{ list .Values .Chart.Version (include "stepdown.pod" .) (.Files.Glob "scripts/*").AsConfig | toJson | sha256sum | trunc 8 }}
 {{- end }}
 
-{{/* "true" unless this is `helm template`: even an empty list is an object. It may decide only about hooks. A tool that
-applies rendered manifests creates every hook at once, and a running Job cannot tell such a tool from Helm. */}}
+{{/* "true" unless this is `helm template`: even an empty list is an object. It may decide only about hooks and
+checks. A tool that applies rendered manifests creates every hook at once, and a running Job cannot tell such a tool
+from Helm. */}}
 {{- define "stepdown.seesCluster" -}}
 {{ if lookup "v1" "ServiceAccount" .Release.Namespace "" }}true{{ end }}
 {{- end }}

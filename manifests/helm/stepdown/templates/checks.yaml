@@ -55,6 +55,9 @@
 {{- if and .enabled .secretName (not (or .caBundle .annotations)) }}
 {{- fail "the API server cannot verify evictionGate.secretName: set evictionGate.caBundle, or a CA injector's annotation" }}
 {{- end }}
+{{- if and .enabled (not (and .secretName .token)) (not (include "stepdown.seesCluster" $)) }}
+{{- fail "each rendering without a cluster would replace the gate's certificate or token, and evictions would pass unchecked: add -f credentials/gate/values.yaml from `stepdown credentials`, or set evictionGate.secretName and evictionGate.token; see \"Argo CD, Flux and helm template\" in docs/operating/kubernetes-upgrades.md" }}
+{{- end }}
 {{- end }}
 
 {{- $hasCredentials := or (.Values.admin).secretName (get .Values.config "admin.token.file") (get .Values.config "admin.tls.client.ca.file") }}
