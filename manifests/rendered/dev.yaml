@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/dev: change it there.
-# sources: 7675414ec39fee9e
+# sources: 75bf42d907be522c
 ---
 apiVersion: v1
 automountServiceAccountToken: false

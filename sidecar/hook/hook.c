@@ -17,7 +17,9 @@
 #include "base/util.h"
 
 #define DEFAULT_SOCKET "/run/stepdown-sidecar/ctl.sock"
-#define ABSENCE_S      60 /* the kubelet restarts a crashed sidecar within this time */
+#define GRACE_VARIABLE "TERMINATION_GRACE_PERIOD_SECONDS"
+#define GRACE_S        1800 /* the default of stop.timeout */
+#define RESERVE_S      30   /* the default of drain.reserve */
 #define START_S        10
 #define SILENCE_S      10 /* during a drain the sidecar sends a status every second */
 #define RETRY          (-1)
@@ -27,7 +29,8 @@ static const char usage[] =
         "  prestop       wait until the sidecar reports that the broker can stop\n"
         "  poststart     tell the sidecar that the broker has restarted; always succeeds\n"
         "  install FILE  copy this program to FILE, from an init container\n\n"
-        "The sidecar's socket is $STEPDOWN_SIDECAR_CONTROL_SOCKET, or " DEFAULT_SOCKET ".\n";
+        "The sidecar's socket is $STEPDOWN_SIDECAR_CONTROL_SOCKET, or " DEFAULT_SOCKET ".\n"
+        "Without a sidecar, prestop waits until 30 seconds of $" GRACE_VARIABLE " remain.\n";
 
 static void fclosep(FILE **f)
 {
@@ -48,6 +51,15 @@ static time_t now_s(void)
 
         (void)clock_gettime(CLOCK_MONOTONIC, &t);
         return t.tv_sec;
+}
+
+/* How long a stop may wait and still leave the broker time for its own shutdown. */
+static time_t stop_limit_s(void)
+{
+        const char *text = getenv(GRACE_VARIABLE);
+        long grace_s = text ? strtol(text, NULL, 10) : 0;
+
+        return (grace_s > 0 ? grace_s : GRACE_S) - RESERVE_S;
 }
 
 /* A stream of the responses to @request, or NULL. */
@@ -100,7 +112,7 @@ static int judge(const json_t *response, bool needs_verdict)
         return EX_TEMPFAIL;
 }
 
-static int exchange(const char *request, bool needs_verdict, time_t *heard_s)
+static int exchange(const char *request, bool needs_verdict)
 {
         cleanup_with(fclosep) FILE *f = ask(request);
         int status = RETRY;
@@ -113,19 +125,19 @@ static int exchange(const char *request, bool needs_verdict, time_t *heard_s)
                 json_decref(response);
                 if (!ok)
                         break;
-                *heard_s = now_s();
         }
         return status;
 }
 
-/* A repeated request joins the drain in progress. */
-static int request(const char *text, bool needs_verdict, time_t patience_s)
+/* A repeated request joins the drain in progress. A sidecar that responds has a deadline of its own, so
+ * @limit_s ends only the retries. */
+static int request(const char *text, bool needs_verdict, time_t limit_s)
 {
-        time_t heard_s = now_s();
+        const time_t began_s = now_s();
         int status;
 
-        while ((status = exchange(text, needs_verdict, &heard_s)) == RETRY) {
-                if (now_s() - heard_s >= patience_s) {
+        while ((status = exchange(text, needs_verdict)) == RETRY) {
+                if (now_s() - began_s >= limit_s) {
                         (void)fprintf(stderr, "stepdown-hook: no sidecar responds at %s\n", socket_path());
                         return EX_UNAVAILABLE;
                 }
@@ -156,7 +168,7 @@ int main(int argc, char **argv)
                 return request(
                         "{\"op\":\"drain\",\"subscribe\":true,\"before_stop\":true,\"intent\":\"restart\","
                         "\"local_stop\":true,\"reason\":\"pod termination\",\"requested_by\":\"preStop\"}\n",
-                        true, ABSENCE_S);
+                        true, stop_limit_s());
         /* The kubelet kills a container whose postStart hook fails. */
         if (argc == 2 && strcmp(argv[1], "poststart") == 0) {
                 (void)request("{\"op\":\"restarted\"}\n", false, START_S);

@@ -249,6 +249,13 @@ class KafkaComponent(unittest.TestCase):
             self.assertEqual(list(stateful_set["spec"]), ["template"])
             self.assertEqual(stateful_set["metadata"]["labels"], {"stepdown/kafka": "true"})
 
+    def test_the_hook_and_the_sidecar_know_the_grace_period(self):
+        own = {"name": "A", "value": "b"}
+        pod = self.render(container={"env": [own]})[0]["spec"]["template"]["spec"]
+        grace = {"name": "TERMINATION_GRACE_PERIOD_SECONDS", "value": str(pod["terminationGracePeriodSeconds"])}
+        self.assertCountEqual(pod["containers"][0]["env"], [own, grace])
+        self.assertIn(grace, pod["initContainers"][-1]["env"])
+
     def test_hooks_of_another_type_are_replaced(self):
         hooks = {"preStop": {"httpGet": {"port": 80}}, "postStart": {"sleep": {"seconds": 1}}}
         pod = self.render(container={"lifecycle": hooks})[0]["spec"]["template"]["spec"]

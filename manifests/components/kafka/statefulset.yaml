@@ -1,6 +1,6 @@
 # Keep comments out of the body: kustomize garbles them when it patches JSON or flow-style YAML.
 # - A drain deadline of 0 is the whole grace period except drain.reserve. To change the grace period, set
-#   TERMINATION_GRACE_PERIOD_SECONDS too. Time beyond that value is left to Kafka's own shutdown.
+#   TERMINATION_GRACE_PERIOD_SECONDS in both containers too. Time beyond that value is left to Kafka's own shutdown.
 # - runAsUser is Kafka's user, because the control socket accepts only root and the sidecar's own.
 # - The ConfigMap holds sidecar.yaml; the Secret holds client.properties and its certificates.
 apiVersion: apps/v1
@@ -78,6 +78,9 @@ spec:
               mountPath: /var/lib/stepdown-sidecar
       containers:
         - name: kafka
+          env:
+            - name: TERMINATION_GRACE_PERIOD_SECONDS
+              value: "840"
           lifecycle:
             postStart:
               $patch: replace

@@ -12,6 +12,7 @@ import ssl
 import subprocess
 import sys
 import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, HTTPServer
@@ -249,6 +250,15 @@ class Events(SidecarCase):
         self.assertIn("drained, UNPROTECTED", out)
         wait_until("its end is reported", lambda: len(api.events) >= 2)
         self.assertEqual([e["type"] for e in api.events if e["reason"] == "Drained"], ["Warning"])
+
+    def test_without_a_sidecar_the_hook_waits_until_the_reserve_of_the_grace_period(self):
+        hook = os.path.join(os.path.dirname(self.programs[1]), "stepdown-hook")
+        env = {"STEPDOWN_SIDECAR_CONTROL_SOCKET": f"{self.dir}/none", "TERMINATION_GRACE_PERIOD_SECONDS": "33"}
+        began = time.monotonic()
+        r = subprocess.run([hook, "prestop"], env=env, capture_output=True, text=True, timeout=30, check=False)
+        self.assertGreater(time.monotonic() - began, 2)
+        self.assertEqual(r.returncode, os.EX_UNAVAILABLE)
+        self.assertIn("no sidecar responds", r.stderr)
 
     def test_every_drain_that_was_told_of_has_an_end(self):
         self.fake(broker=9)
