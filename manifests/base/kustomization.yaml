@@ -6,6 +6,7 @@ resources:
   - statefulset.yaml
   - disruption.yaml
   - network.yaml
+components: [../components/production]
 configMapGenerator:  # its name has a hash of the content: a changed setting makes a new revision for `stepdown roll`
   - name: stepdown
     files: [broker.yaml, sidecar.yaml]

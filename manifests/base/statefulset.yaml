@@ -38,7 +38,7 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       affinity:
-        podAntiAffinity:  # components/production makes it a requirement
+        podAntiAffinity:  # components/production adds the requirement; this remains if an overlay removes that
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
               podAffinityTerm:

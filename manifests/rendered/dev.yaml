@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/dev: change it there.
-# sources: 75bf42d907be522c
+# sources: fb65e354f90cb9b9
 ---
 apiVersion: v1
 automountServiceAccountToken: false

@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/native: change it there.
-# sources: 75bf42d907be522c
+# sources: fb65e354f90cb9b9
 ---
 apiVersion: v1
 automountServiceAccountToken: false
@@ -128,6 +128,12 @@ spec:
                   app.kubernetes.io/name: stepdown
               topologyKey: kubernetes.io/hostname
             weight: 100
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/component: broker
+                app.kubernetes.io/name: stepdown
+            topologyKey: kubernetes.io/hostname
       automountServiceAccountToken: false
       containers:
       - command:

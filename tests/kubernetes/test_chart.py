@@ -18,8 +18,7 @@ from kubelet_runner import find, load_manifests
 from rendering import OWN_GATE
 
 CHART = c.ROOT / "manifests" / "helm" / "stepdown"
-LIKE_OVERLAYS = {"image": "stepdown", "zookeeper": {"connect": "zookeeper:2181"}, "antiAffinity": "preferred",
-                 "insecure": True}
+LIKE_OVERLAYS = {"image": "stepdown", "zookeeper": {"connect": "zookeeper:2181"}, "insecure": True}
 ALERTS = (c.ROOT / "docs" / "monitoring" / "alerts.yaml").read_text(encoding="utf-8")
 EVERYTHING = {
     "image": "stepdown",
@@ -57,6 +56,8 @@ def comparable(documents):
             for name in ("broker.yaml", "sidecar.yaml"):
                 if text := pod["metadata"]["annotations"].pop(f"stepdown/{name}", None):
                     objects.setdefault("settings", {})[name] = yaml.safe_load(text)
+            # The base keeps a preference for the overlays that remove the requirement.
+            pod["spec"]["affinity"]["podAntiAffinity"].pop("preferredDuringSchedulingIgnoredDuringExecution", None)
             # An overlay may have put a certificate for the pod's name on the admin listener.
             broker = pod["spec"]["containers"][0]
             broker["env"] = [e for e in broker["env"] if e["name"] not in ("POD_IP", "STEPDOWN_ADMIN_ADVERTISED")]

@@ -187,6 +187,13 @@ class Contents(unittest.TestCase):
             spec = find(documents, "StatefulSet", "stepdown")["spec"]
             self.assertEqual(spec["updateStrategy"]["type"], "OnDelete" if spec["replicas"] > 1 else "RollingUpdate", name)
 
+    def test_the_brokers_of_a_replicated_cluster_never_share_a_node(self):
+        for name, documents in self.overlays.items():
+            affinity = self.pod(documents)["spec"].get("affinity", {}).get("podAntiAffinity", {})
+            terms = affinity.get("requiredDuringSchedulingIgnoredDuringExecution", [])
+            expected = [] if name == "dev" else ["kubernetes.io/hostname"]
+            self.assertEqual([term["topologyKey"] for term in terms], expected, name)
+
     def test_no_scratch_volume_blocks_the_cluster_autoscaler(self):
         for name, documents in self.overlays.items():
             pod = self.pod(documents)

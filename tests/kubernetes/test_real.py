@@ -10,9 +10,12 @@ import time
 import unittest
 from pathlib import Path
 
+import yaml
+
 import cluster as c
 from control_plane import NODE_ADDRESS, ControlPlane, Pods, why_not
 from harness import Load
+from kubelet_runner import find
 
 TIER = "monthly"
 MANIFESTS = c.ROOT / "manifests"
@@ -57,7 +60,10 @@ class Real(unittest.TestCase):
     def apply(cls):
         """As a user does: the overlay, an image of one's own, the gate's certificate, and volumes, which no provisioner makes here."""
         text = (MANIFESTS / "rendered" / "eviction-gate.yaml").read_text().replace("image: stepdown\n", "image: localhost/stepdown:test\n")
-        (cls.dir / "stepdown.yaml").write_text(text)
+        documents = list(yaml.safe_load_all(text))
+        affinity = find(documents, "StatefulSet", "stepdown")["spec"]["template"]["spec"]["affinity"]
+        del affinity["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]  # there is one node
+        (cls.dir / "stepdown.yaml").write_text(yaml.safe_dump_all(documents))
         for i in range(3):
             path = cls.dir / "volumes" / str(i)
             path.mkdir(parents=True)
