@@ -38,10 +38,16 @@ class WithoutLogin(StockKafkaCase):
         c.wait_for(f"the {field} is {value}", lambda: metadata(self.cluster[1])["t", 0][field] == value)
         return result.stderr
 
-    def reassign(self, *replicas):
+    def reassignment(self, *replicas):
         plan = self.cluster.dir / "plan.json"
         plan.write_text(json.dumps({"partitions": [{"topic": "t", "partition": 0, "replicas": replicas}]}))
-        return self.change("replicas", list(replicas), "reassign", "--execute", "--reassignment-json-file", plan)
+        return "reassign", "--execute", "--reassignment-json-file", plan
+
+    def assert_needs_force(self, field, value, *command):
+        result = self.cluster.client(*command, "--zookeeper", self.cluster.zookeeper)
+        self.assertEqual(result.returncode, 75, result)
+        self.assertRegex(result.stderr, "cannot read the leader's log end.*--command-config.*--force")
+        self.assertIn("could not check", self.change(field, value, *command, "--force"))
 
     def test_they_leave_a_leader_that_hangs(self):
         controller = self.cluster.controller()
@@ -58,11 +64,11 @@ class WithoutLogin(StockKafkaCase):
         self.assertEqual(result.returncode, 75, result)
         self.assertRegex(result.stderr, "the leader does not respond.*--force")
 
-    def test_they_move_the_leader_and_warn(self):
+    def test_they_move_the_leader_only_by_force(self):
         first, second = metadata(self.cluster[1])["t", 0]["replicas"]
-        self.reassign(second, first)
-        self.assertIn("could not check", self.change("leader", second, "preferred-election"))
-        self.assertIn("could not check", self.reassign(first))
+        self.change("replicas", [second, first], *self.reassignment(second, first))
+        self.assert_needs_force("leader", second, "preferred-election")
+        self.assert_needs_force("replicas", [first], *self.reassignment(first))
 
 
 if __name__ == "__main__":

@@ -128,20 +128,13 @@ static int measure(struct cluster *c, const struct metadata_response *m, enum sc
                                        : lag_measure_successors(&from, LAG_ANY, lags);
 }
 
-/* Removes the successors that may lead although they are not known to be caught up, and warns of them. */
+/* With --force, the successors may lead although they are not known to be caught up. */
 static void excuse(const struct cluster *c, struct lags *lags)
 {
         bool has_unchecked = false;
-        size_t kept = 0;
 
         for (const struct lag *l = lags->items; l < lags->items + lags->n; l++) {
-                /* The form with --zookeeper needs neither a login for the brokers nor a route to them. But a
-                 * leader that hangs is likely to have records that its followers lack. */
-                bool cannot_check = c->zk && l->leader_end == LAG_UNKNOWN && !l->leader_hangs;
-
-                if (!c->o->force && !cannot_check)
-                        lags->items[kept++] = *l;
-                else if (lag_records(l) == LAG_UNKNOWN)
+                if (lag_records(l) == LAG_UNKNOWN)
                         has_unchecked = true;
                 else
                         (void)cli_fail(0, c->verb,
@@ -149,7 +142,7 @@ static void excuse(const struct cluster *c, struct lags *lags)
                                        " records, which its election drops",
                                        l->topic, l->partition, lag_records(l));
         }
-        lags->n = kept;
+        lags->n = 0;
         if (has_unchecked)
                 (void)cli_fail(0, c->verb,
                                "warning: could not check that the new leaders have all records, so those "
@@ -191,7 +184,7 @@ static int split(struct cluster *c, const struct metadata_response *m, enum lead
                 r = measure(c, m, scope, &lags);
         if (r != 0)
                 return r;
-        if (lags.n > 0)
+        if (c->o->force && lags.n > 0)
                 excuse(c, &lags);
         *ret = (struct successors){.ready.items = items, .behind.items = items + l->n, .why = why};
         for (size_t i = 0, at = 0; i < l->n; i++) {

@@ -1,6 +1,6 @@
 /* The guard of every subcommand that can move a leader of Apache Kafka, which elects any member of the ISR.
- * driver/kafka/lag_core.h defines "caught up". With --force, and where --zookeeper has no access to a
- * leader, it only warns on stderr. Main thread; errors are those of cluster_fail(). */
+ * driver/kafka/lag_core.h defines "caught up". With --force, it only warns on stderr.
+ * Main thread; errors are those of cluster_fail(). */
 #pragma once
 
 #include "cli/kafka/cluster.h"
