@@ -41,7 +41,7 @@ struct partition_log {
         struct segment_list retired;  /* renamed *.deleted, not yet unlinked. Guarded by @lock */
         uint64_t generation;          /* changes with every truncation. Guarded by @lock */
         _Atomic int64_t start_offset, end_offset, recovery_point, clean_offset;
-        atomic_bool has_gaps; /* log_mark_gaps() was called, by this process or an earlier one */
+        atomic_bool has_gaps;         /* log_mark_gaps() was called, by this process or an earlier one */
         _Atomic int64_t stored_start; /* see log/log_start.h; changed under @lock */
         int64_t prepared_start;       /* likewise. Guarded by @lock */
         /* A recovery point up to this may stand in the manager's checkpoint although ours is smaller since a

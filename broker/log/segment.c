@@ -302,7 +302,8 @@ static void note_offset(struct segment *s, int64_t last_offset, int64_t position
         char path[PATH_MAX];
 
         path[0] = '\0';
-        if (sparse_index_appends_in_memory(&s->offsets) || segment_own_path(s, SEGMENT_SUFFIX_INDEX, path) == 0)
+        if (sparse_index_appends_in_memory(&s->offsets) ||
+            segment_own_path(s, SEGMENT_SUFFIX_INDEX, path) == 0)
                 offset_index_append(&s->offsets, path, (int32_t)(last_offset - s->base_offset),
                                     (int32_t)position);
 }

@@ -118,8 +118,7 @@ int segment_lend(struct segment *s, int64_t offset, int64_t position, size_t len
 {
         int most = (int)MIN(file_cache_max() / 2, (size_t)MAX_LENT), fd;
         /* What was just compacted, or copied from a compacted log, can have empty batches. */
-        const bool is_plain =
-                segment_is_fresh(s, position) && !atomic_load(&log_of_segment(s)->has_gaps);
+        const bool is_plain = segment_is_fresh(s, position) && !atomic_load(&log_of_segment(s)->has_gaps);
 
         if (atomic_fetch_add(&n_lent, 1) >= most) {
                 (void)atomic_fetch_sub(&n_lent, 1);

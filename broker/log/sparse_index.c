@@ -360,7 +360,8 @@ int offset_index_copy(struct sparse_index *x, const char *path, uint32_t first, 
                 memcpy(out, tail_at(x, first), n * sizeof(*out));
         } else {
                 fd = file_cache_open(path, O_RDONLY);
-                r = fd < 0 ? fd : fs_pread_full(fd, out, n * sizeof(*out), (int64_t)first * OFFSET_INDEX_ENTRY);
+                r = fd < 0 ? fd
+                           : fs_pread_full(fd, out, n * sizeof(*out), (int64_t)first * OFFSET_INDEX_ENTRY);
                 if (r < 0)
                         return r;
         }

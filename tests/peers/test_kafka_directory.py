@@ -17,6 +17,13 @@ def kcat(broker, *args, text=""):
     return subprocess.run(command, input=text, capture_output=True, text=True, timeout=120, check=True).stdout
 
 
+def create_compacted(cluster):
+    cluster.client(
+        "topics", "create", "compacted", "--replica-assignment-list", 2, "--bootstrap", cluster.bootstrap,
+        "--config", "cleanup.policy=compact,segment.bytes=1024,min.cleanable.dirty.ratio=0",
+    ).check_returncode()  # fmt: skip
+
+
 def records(broker, start=0):
     return set(kcat(broker, "-C", "-eq", "-o", str(start), "-f", "%o %k\n").splitlines())
 
@@ -47,11 +54,7 @@ class KafkaDirectory(ClusterCase):
     def test_the_lock_holds_and_a_compacted_log_survives_a_kill(self):
         kafka = self.start_kafka()
         data = kafka.dir / "data"
-        r = self.cluster.client(
-            "topics", "create", "compacted", "--replica-assignment-list", 2, "--bootstrap", self.cluster.bootstrap,
-            "--config", "cleanup.policy=compact,segment.bytes=1024,min.cleanable.dirty.ratio=0",
-        )  # fmt: skip
-        self.assertEqual(r.returncode, 0, r.stderr)
+        create_compacted(self.cluster)
         lines = "".join(f"{'hot' if i % 3 else i}:value\n" for i in range(300))
         kcat(kafka, "-P", "-K:", "-X", "batch.num.messages=1", text=lines)
         active = max(int(p.stem) for p in (data / "compacted-0").glob("*.log"))
@@ -131,11 +134,7 @@ class CompactedByStepdown(ClusterCase):
         except kafka_peer.Missing as e:
             self.skipTest(str(e))
         broker = self.cluster[2]
-        r = self.cluster.client(
-            "topics", "create", "compacted", "--replica-assignment-list", 2, "--bootstrap", self.cluster.bootstrap,
-            "--config", "cleanup.policy=compact,segment.bytes=1024,min.cleanable.dirty.ratio=0",
-        )  # fmt: skip
-        self.assertEqual(r.returncode, 0, r.stderr)
+        create_compacted(self.cluster)
         lines = "".join(f"{i if i % 3 == 1 else 'hot'}:value\n" for i in range(300))
         kcat(broker, "-P", "-K:", "-X", "batch.num.messages=1", text=lines)
         c.wait_for("the log is compacted", lambda: len(records(broker)) < 120)

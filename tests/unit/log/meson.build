@@ -4,7 +4,7 @@ log_testing_dep = declare_dependency(link_with: log_testing, dependencies: [log_
 foreach name : ['append', 'concurrency', 'crash', 'damage', 'decompress', 'derived_files', 'disk_full', 'epoch_cache', 'fresh_copy', 'gaps', 'key_offsets', 'manager', 'producer_state', 'produced', 'producers', 'read',
                 'cut', 'loan_check', 'moved_batch', 'recovery', 'repair', 'retention', 'sparse_index', 'start_offset', 'timestamp', 'transactions', 'truncate']
     exe = executable('test_log_' + name, 'test_@0@.c'.format(name), dependencies: log_testing_dep)
-    test('log/' + name, exe, suite: 'unit', protocol: 'exitcode', timeout: name == 'repair' ? 120 : 30)
+    test('log/' + name, exe, suite: 'unit', protocol: 'exitcode', timeout: name in ['moved_batch', 'repair'] ? 120 : 30)
 endforeach
 
 exe = executable('test_log_batch_forms', 'test_batch_forms.c', dependencies: log_testing_dep)

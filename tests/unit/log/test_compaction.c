@@ -3,7 +3,6 @@
 #include "log_testing.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -869,38 +868,12 @@ static void retired_segments_are_unlinked_while_others_are_exchanged(void **stat
         partition_log_free(l);
 }
 
-/* As after a compaction by Apache Kafka; see log/moved_batch.h. */
-static void an_unchanged_segment_gains_the_index_entries_of_its_gaps(void **state)
-{
-        struct log_config c = compacted();
-        char dir[PATH_MAX], index[PATH_MAX];
-        struct partition_log *l;
-
-        (void)snprintf(dir, sizeof(dir), "%s", tmpdir_path(state, "t-0"));
-        c.index_interval_bytes = INT32_MAX;
-        l = open_log(dir, &c, 0, false);
-        for (int i = 0; count_files(dir, ".log") < 2; i++)
-                assert_int_equal(put(l, &(struct keyed){i == 2 ? 1 : i, i}, 1, RECORD_NONE), 0);
-        assert_int_equal(partition_log_flush(l), 0);
-        assert_int_equal(compact(l, 0, 1 << 16), 1);
-        assert_int_equal(segment_path(dir, 0, SEGMENT_SUFFIX_INDEX, index), 0);
-        assert_int_equal(file_size(index), 2 * OFFSET_INDEX_ENTRY);
-        partition_log_free(l);
-
-        file_write(index, "", 0);
-        l = open_log(dir, &c, INT64_MAX, true);
-        assert_int_equal(compact(l, 0, 1 << 16), 0);
-        assert_int_equal(file_size(index), 2 * OFFSET_INDEX_ENTRY);
-        partition_log_free(l);
-}
-
 int main(void)
 {
         const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, tmpdir_teardown)
                 T(the_newest_record_of_each_key_stays_at_its_offset),
                 T(any_history_reads_the_same_before_and_after),
-                T(an_unchanged_segment_gains_the_index_entries_of_its_gaps),
                 T(tombstones_go_when_their_time_is_over),
                 T(a_tombstone_outlives_what_is_not_compacted),
                 T(tombstones_may_stay_for_ever),

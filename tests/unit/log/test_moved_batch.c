@@ -268,6 +268,56 @@ static void compaction_does_not_confirm_a_wrong_offset(void **state)
         pair_close(&p);
 }
 
+static void append_keyed(struct partition_log *l, uint8_t key)
+{
+        const struct record_batch_spec spec = RECORD_BATCH_SPEC_PLAIN;
+        const struct record_spec record = {.key = {.data = &key, .len = 1},
+                                           .value = {.data = &key, .len = 1}};
+        cleanup_with(buf_donep) struct buf b = {0};
+        struct log_append_info info;
+
+        assert_int_equal(record_batch_build(&spec, &record, 1, &b), 0);
+        assert_int_equal(partition_log_append_leader(l, b.data, b.len, 1, 0, &info), 0);
+}
+
+static void compact(struct partition_log *l)
+{
+        cleanup_with(log_compaction_freep) struct log_compaction *c = NULL;
+        int r;
+
+        assert_int_equal(log_compaction_begin(l, INT64_MAX, 0, 1 << 16, &c), 1);
+        while ((r = log_compaction_step(c)) > 0)
+                assert_int_equal(log_compaction_swap(c), 0);
+        assert_int_equal(r, 0);
+}
+
+/* As after a compaction by Apache Kafka. */
+static void an_unchanged_segment_gains_the_index_entries_of_its_gaps(void **state)
+{
+        struct log_config c = small_config();
+        char dir[PATH_MAX], index[PATH_MAX];
+        struct partition_log *l;
+
+        c.cleanup = CLEANUP_COMPACT;
+        c.segment_bytes = 600;
+        c.index_interval_bytes = INT32_MAX;
+        (void)snprintf(dir, sizeof(dir), "%s", tmpdir_path(state, "t-0"));
+        assert_int_equal(segment_path(dir, 0, SEGMENT_SUFFIX_INDEX, index), 0);
+        l = open_log(dir, &c, 0, false);
+        for (uint8_t i = 0; l->segments.n < 2; i++)
+                append_keyed(l, i == 2 ? 1 : i);
+        assert_int_equal(partition_log_flush(l), 0);
+        compact(l);
+        assert_int_equal(file_size(index), 2 * OFFSET_INDEX_ENTRY);
+        partition_log_free(l);
+
+        file_write(index, "", 0);
+        l = open_log(dir, &c, INT64_MAX, true);
+        compact(l);
+        assert_int_equal(file_size(index), 2 * OFFSET_INDEX_ENTRY);
+        partition_log_free(l);
+}
+
 /* The time index has no entries at gaps, so it can end long before the offset index. */
 static void a_truncation_keeps_the_largest_timestamp(void **state)
 {
@@ -299,6 +349,7 @@ int main(void)
                 T(a_moved_batch_is_not_lent),
                 T(a_search_by_time_does_not_return_a_wrong_offset),
                 T(compaction_does_not_confirm_a_wrong_offset),
+                T(an_unchanged_segment_gains_the_index_entries_of_its_gaps),
                 T(a_truncation_keeps_the_largest_timestamp),
 #undef T
         };
