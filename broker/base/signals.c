@@ -51,6 +51,13 @@ int signals_new(struct loop *l, int ignored, signals_fn fn, void *userdata, stru
         return r;
 }
 
+int signals_ignored_hangup(void)
+{
+        struct sigaction hangup;
+
+        return sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler == SIG_IGN ? SIGHUP : 0;
+}
+
 struct signals *signals_free(struct signals *s)
 {
         if (!s)

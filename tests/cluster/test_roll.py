@@ -191,6 +191,31 @@ class Roll(ClusterCase):
         r = self.roll("--resume")
         self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
 
+    def hang_up(self, process):
+        """As a terminal that closes: the shell sends the signal, and then the kernel does."""
+        status = Path(f"/proc/{process.pid}/status")
+        for _ in range(2):
+            process.send_signal(signal.SIGHUP)
+            c.wait_for("it has read the signal", lambda: "ShdPnd:\t0000000000000000" in status.read_text())
+
+    def test_a_closed_terminal_leaves_nobody_down(self):
+        p, go_on = self.begin_held()
+        self.hang_up(p)
+        go_on()
+        p.wait(90)
+        self.assertEqual(p.returncode, 75, p.stdout.read())
+        self.assertTrue(all(b.running() for b in self.cluster.brokers))
+        self.cluster.wait_in_sync()
+
+        previous = signal.signal(signal.SIGHUP, signal.SIG_IGN)  # as nohup does
+        self.addCleanup(signal.signal, signal.SIGHUP, previous)
+        self.state.unlink()
+        p, go_on = self.begin_held()
+        p.send_signal(signal.SIGHUP)
+        go_on()
+        p.wait(180)
+        self.assertEqual(p.returncode, 0, p.stdout.read())
+
     def test_an_interrupted_roll_leaves_nobody_down_and_can_be_given_up(self):
         p, go_on = self.begin_held()
         p.send_signal(signal.SIGINT)

@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 
 #include "base/clock.h"
+#include "base/signals.h"
 #include "cli/dev/dev_net.h"
 #include "cli/dev/dev_sessions.h"
 #include "cli/dev/dev_settings.h"
@@ -162,14 +163,12 @@ static int stop_processes(const struct dev_cluster *c, bool all)
 
 static sigset_t interrupt_signals(void)
 {
-        struct sigaction hangup;
         sigset_t set;
 
         (void)sigemptyset(&set);
         (void)sigaddset(&set, SIGINT);
         (void)sigaddset(&set, SIGTERM);
-        /* A blocked signal is delivered even if it is ignored, which would defeat nohup. */
-        if (sigaction(SIGHUP, NULL, &hangup) < 0 || hangup.sa_handler != SIG_IGN)
+        if (!signals_ignored_hangup())
                 (void)sigaddset(&set, SIGHUP);
         return set;
 }

@@ -543,7 +543,9 @@ static void on_signal(int signo, void *userdata)
         bool is_ours = stop_may_withdraw(&s->request) &&
                        (drain_status_may_withdraw(&s->last) || s->last.state == DRAIN_IDLE);
 
-        (void)signo;
+        /* A terminal that closes sends SIGHUP twice, and the drain would keep the slot. */
+        if (s->withdraws && signo == SIGHUP)
+                return;
         if (!is_ours || s->withdraws) {
                 see_verdict(s, DRAIN_SKIPPED, DRAIN_WHY_TERMINATED);
                 return;
@@ -679,7 +681,8 @@ int drain_session_run(const struct drain_session_options *o, const struct sideca
         if (r == 0)
                 /* A closed terminal ends the wait. Under systemd there is none, and SIGHUP asks a service to
                  * reload: `systemctl kill --signal=HUP` sends it to us, too, and must not cost the drain. */
-                r = signals_new(s->loop, o->caller == BY_SERVICE ? SIGHUP : 0, on_signal, s, &s->signals);
+                r = signals_new(s->loop, o->caller == BY_SERVICE ? SIGHUP : signals_ignored_hangup(),
+                                on_signal, s, &s->signals);
         if (r == 0)
                 r = watch_main_process(s);
         if (r == -ESRCH) {

@@ -564,7 +564,9 @@ static void on_signal(int signo, void *userdata)
 {
         struct run *run = userdata;
 
-        (void)signo;
+        /* A terminal that closes sends SIGHUP twice, and no operator is left to start a stopped broker. */
+        if (run->is_interrupted && signo == SIGHUP)
+                return;
         if (run->is_interrupted) {
                 run->left = true;
                 loop_stop(run->loop);
@@ -673,7 +675,7 @@ int roll_run(const struct roll_setup *s)
         r = set_up(run);
         if (r == 0) {
                 wait_for_leftovers(run);
-                r = signals_new(run->loop, 0, on_signal, run, &run->signals);
+                r = signals_new(run->loop, signals_ignored_hangup(), on_signal, run, &run->signals);
         }
         if (r == 0) {
                 loop_timer_arm(run->refresh, 0, REFRESH_MS);

@@ -752,6 +752,15 @@ class DrainTest(SidecarCase):
         by_hand.send_signal(signal.SIGHUP)
         self.assertEqual(self.finish(by_hand)[0], 75)
 
+    def test_a_drain_under_nohup_ignores_sighup(self):
+        self.addCleanup(signal.signal, signal.SIGHUP, signal.signal(signal.SIGHUP, signal.SIG_IGN))
+        self.fake(leaders=12, step=0)
+        client = self.drain("--wait")
+        wait_until("a request", lambda: self.state()["drain_id"])
+        client.send_signal(signal.SIGHUP)
+        self.state("PUT", step=4)
+        self.assertEqual(self.finish(client)[0], 0)
+
     def test_the_live_line_keeps_to_the_terminals_width(self):
         del self.env["STEPDOWN_LOG_LEVEL"]
         self.env["TERM"] = "xterm"
