@@ -332,7 +332,8 @@ void gate_decide_dry(const struct gate_heard *h, struct gate_verdict *ret)
                 reason_format(&text, "the eviction would %s: %.500s",
                               ruling.decision == RULING_WAIT ? "wait" : "be rejected", why.text);
         else if (gate_gap(ruling, NULL) != GAP_NONE)
-                reason_format(&text, GATE_UNPROTECTED "%.500s", why.text);
+                reason_format(&text, GATE_UNPROTECTED "%.500s",
+                              why.text[0] ? why.text : stop_gap_text(gate_gap(ruling, NULL)));
         else if (ruling.cause == CAUSE_NONE && strcmp(c->drain_state, "drained") != 0 &&
                  strcmp(c->drain_state, "cleared") != 0)
                 reason_format(&text, "the eviction would wait until broker %" PRId32 " leads no partitions",

@@ -228,6 +228,11 @@ static void a_dry_run_is_let_go_with_a_warning(void **state)
         gate_decide_dry(&h, &v);
         assert_true(v.allow);
         assert_non_null(strstr(v.message, "has waited longer"));
+        d.check.waits_for_slot = false;
+        d.check.risks[STOP_SINGLE_REPLICA] =
+                (struct doc_risk){.partitions = 1, .by_wait[STOP_WAIT_NEVER] = 1};
+        gate_decide_dry(&h, &v);
+        assert_string_equal(v.message + strlen(GATE_UNPROTECTED), stop_gap_text(GAP_SINGLE_REPLICA));
 }
 
 static void the_answer_is_what_the_api_server_passes_on(void **state)
