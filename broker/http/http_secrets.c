@@ -274,10 +274,7 @@ static unsigned faults_of(const struct http_secrets *s, const char *host)
 
         if (s->n_chain == 0 || gnutls_pcert_export_x509((gnutls_pcert_st *)&s->chain[0], &leaf) < 0)
                 return faults;
-        if (gnutls_x509_crt_get_activation_time(leaf) > time(NULL))
-                faults |= CERTIFICATE_EARLY;
-        if (host && !gnutls_x509_crt_check_hostname(leaf, host))
-                faults |= CERTIFICATE_MISNAMED;
+        faults |= own_certificate_leaf_faults(leaf, host);
         gnutls_x509_crt_deinit(leaf);
         return faults;
 }

@@ -19,6 +19,13 @@ static unsigned verify(gnutls_certificate_credentials_t own, gnutls_x509_crt_t *
                        : status;
 }
 
+unsigned own_certificate_leaf_faults(gnutls_x509_crt_t leaf, const char *host)
+{
+        return (gnutls_x509_crt_get_expiration_time(leaf) < time(NULL) ? CERTIFICATE_EXPIRED : 0) |
+               (gnutls_x509_crt_get_activation_time(leaf) > time(NULL) ? CERTIFICATE_EARLY : 0) |
+               (host && !gnutls_x509_crt_check_hostname(leaf, host) ? CERTIFICATE_MISNAMED : 0);
+}
+
 unsigned own_certificate_faults(gnutls_certificate_credentials_t own, const char *host)
 {
         gnutls_x509_crt_t *chain;
@@ -29,13 +36,12 @@ unsigned own_certificate_faults(gnutls_certificate_credentials_t own, const char
         status = verify(own, chain, n, GNUTLS_VERIFY_DISABLE_TRUSTED_TIME_CHECKS);
         if (verify(own, chain, n, GNUTLS_VERIFY_DISABLE_TIME_CHECKS) != 0)
                 faults |= CERTIFICATE_UNTRUSTED;
-        /* The dates of the leaf count even if it is pinned, or if its chain cannot be followed. */
-        if (status & GNUTLS_CERT_EXPIRED || gnutls_x509_crt_get_expiration_time(chain[0]) < time(NULL))
+        if (status & GNUTLS_CERT_EXPIRED)
                 faults |= CERTIFICATE_EXPIRED;
-        if (status & GNUTLS_CERT_NOT_ACTIVATED || gnutls_x509_crt_get_activation_time(chain[0]) > time(NULL))
+        if (status & GNUTLS_CERT_NOT_ACTIVATED)
                 faults |= CERTIFICATE_EARLY;
-        if (host && !gnutls_x509_crt_check_hostname(chain[0], host))
-                faults |= CERTIFICATE_MISNAMED;
+        /* The dates of the leaf count even if it is pinned, or if its chain cannot be followed. */
+        faults |= own_certificate_leaf_faults(chain[0], host);
         if (!certificate_is_pinned(chain[0], own)) { /* otherwise peers ignore its purposes */
                 if (!certificate_has_purpose(chain[0], GNUTLS_KP_TLS_WWW_SERVER))
                         faults |= CERTIFICATE_NOT_FOR_SERVERS;

@@ -16,6 +16,8 @@ enum certificate_fault {
 
 /* A set of enum certificate_fault. @host NULL: any name will do. A missing certificate is untrusted. */
 unsigned own_certificate_faults(gnutls_certificate_credentials_t own, const char *host);
+/* Those that a certificate shows without its chain: its dates and its names. */
+unsigned own_certificate_leaf_faults(gnutls_x509_crt_t leaf, const char *host);
 
 /* Returns 0 if there are no @faults. Otherwise describes one with its fix, and returns -EINVAL. */
 int own_certificate_explain(unsigned faults, const char *host, struct reason *why) must_check;

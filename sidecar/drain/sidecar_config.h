@@ -59,13 +59,13 @@ struct sidecar_config {
         bool given[SIDECAR_KEYS_MAX]; /* by row: set in the file, the environment or an override */
 };
 
-/* Whether the process is the stand-alone gate, which has no broker of its own. */
 /* What the sidecar needs credentials for, its listeners must not do for a client without any. */
 static inline bool sidecar_has_credentials(const struct sidecar_config *c)
 {
         return c->admin_token_file[0] || c->admin_cert_file[0] || c->client_properties[0];
 }
 
+/* Whether the process is the stand-alone gate, which has no broker of its own. */
 static inline bool sidecar_is_gate(const struct sidecar_config *c)
 {
         return c->gate_selector && c->gate_selector[0];
