@@ -560,6 +560,7 @@ struct refusal_doc document_parse_refusal(int status, const json_t *json)
         text_copy(d.code, sizeof(d.code),
                   d.zookeeper_down ? "zookeeper_unavailable" : json_get_text(json, "error"));
         text_copy(d.message, sizeof(d.message), json_get_text(json, "message"));
+        d.has_replicas = json_get_flag(json, "has_replicas");
         if (status == DRIVER_UNKNOWN_BROKER && strcmp(d.code, "unknown_broker") == 0)
                 d.kind = RESPONSE_UNKNOWN_NODE;
         else if (d.kind != RESPONSE_NONE && strcmp(d.code, "drain_ended") == 0)

@@ -175,7 +175,7 @@ struct catch_up_doc {
 /* An error response. */
 struct refusal_doc {
         enum response_kind kind;
-        bool zookeeper_down;
+        bool zookeeper_down, has_replicas; /* as in struct drain_reply */
         char code[64], message[256];
 };
 

@@ -99,6 +99,7 @@ static void read_query(const struct query *q, struct document *d, char message[M
                 refusal = document_parse_refusal(r->http_status, r->json);
         r->reply.kind = refusal.kind;
         r->reply.zookeeper_down = refusal.zookeeper_down;
+        r->reply.has_replicas = refusal.has_replicas;
         explain_failure(q->request.op, r, &refusal, message);
 }
 

@@ -243,9 +243,18 @@ enum admission_action admission_on_failure(struct admission *a, const char *why,
         return reject_if_ready(a, "the stop cannot be checked", why);
 }
 
-static enum admission_action exempt_offline(struct admission *a)
+static enum admission_action admit_offline(struct admission *a, const struct drain_reply *r)
 {
-        return conclude(a, ADMISSION_EXEMPT, "node %" PRId32 " is offline already", a->node);
+        /* A broker that is still starting has acknowledged nothing, and a controller has no records. */
+        if (!a->pod.may_serve || !r->has_replicas)
+                return conclude(a, ADMISSION_EXEMPT, "node %" PRId32 " is offline already", a->node);
+        /* A fenced leader still acknowledges acks=1 writes. Its successors lead already, so no wait can save
+         * those records. */
+        a->gap = GAP_RECORDS_AT_RISK;
+        return conclude(a, ADMISSION_CLEARED,
+                        "Kafka has fenced broker %" PRId32
+                        " although its pod is ready, so records written with acks=0 or acks=1 may be lost",
+                        a->node);
 }
 
 enum admission_action admission_defer(struct admission *a, const char *why)
@@ -526,7 +535,7 @@ enum admission_action admission_on_drain(struct admission *a, const struct contr
 
         assert(!only_observes(a) && r->error == 0);
         if (r->reply.kind == RESPONSE_UNKNOWN_NODE)
-                return exempt_offline(a);
+                return admit_offline(a, &r->reply);
         if (r->reply.kind == RESPONSE_DENIED)
                 return reject_as_denied(a, r->message);
         if (drain_reply_waits_for_safety(&r->reply) && r->details->n_blocked > 0)
@@ -574,7 +583,7 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
         if (action == ADMISSION_DRAIN && r->error == 0)
                 return admission_on_drain(a, r);
         if (action == ADMISSION_CHECK && r->reply.kind == RESPONSE_UNKNOWN_NODE)
-                return exempt_offline(a);
+                return admit_offline(a, &r->reply);
         if (r->reply.kind == RESPONSE_DENIED)
                 return reject_as_denied(a, r->message);
         if (!r->doc && action == ADMISSION_READ_CLUSTER) {

@@ -62,7 +62,8 @@ struct record_count {
 
 struct drain_reply {
         enum response_kind kind;
-        bool zookeeper_down;  /* the cause of a failure; after a success, the counts are from memory */
+        bool zookeeper_down; /* the cause of a failure; after a success, the counts are from memory */
+        bool has_replicas; /* with RESPONSE_UNKNOWN_NODE: it is an offline broker of Apache Kafka with data */
         struct ruling ruling; /* for a stop now */
         struct queue_report queue;
         /* Apache Kafka counts no abandoned records, so its driver reports what stands in for them. */

@@ -257,6 +257,17 @@ class LogEnds(unittest.TestCase):
         self.set_ends(100, 100, 100)
         c.wait_for("the eviction is admitted", lambda: evict(1)["allowed"], interval=0.5)
 
+    def test_the_gate_reports_a_fenced_broker_in_a_ready_pod(self):
+        _, evict = self.fleet.gate()
+        self.kafka.set_fenced(1)
+
+        def is_reported(dry_run):
+            response = evict(1, dry_run=dry_run)
+            return response["allowed"] and "has fenced broker 1" in str(response.get("warnings"))
+
+        c.wait_for("a dry run warns", lambda: is_reported(True), interval=0.5)
+        c.wait_for("an eviction warns", lambda: is_reported(False), interval=0.5)
+
     def test_a_broker_is_back_only_with_the_records(self):
         self.assertFalse(json.loads(self.fleet.run(3, "broker", 3, "--json").stdout)["caught_up"])
         self.set_ends(100, 100, 100)

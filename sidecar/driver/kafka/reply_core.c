@@ -126,6 +126,13 @@ static struct drain_reply reply_with_ruling(const struct step *s, enum response_
         return r;
 }
 
+static bool has_replicas(const struct step *s)
+{
+        const struct kafka_node *n = view_node(s->view, s->broker);
+
+        return n && view_stores_data(s->view, n);
+}
+
 struct drain_reply step_drain_reply(const struct step *s)
 {
         struct drain_reply r = drain_reply_of(RESPONSE_NONE);
@@ -144,6 +151,7 @@ struct drain_reply step_drain_reply(const struct step *s)
                 break;
         case REPLY_UNKNOWN_NODE:
                 r.kind = RESPONSE_UNKNOWN_NODE;
+                r.has_replicas = has_replicas(s);
                 add_proof(s, &r);
                 break;
         case REPLY_UNDONE:

@@ -428,12 +428,18 @@ static int try_slot(struct kafka *k)
 
 static int reject_absent(struct kafka *k, const struct kafka_node *n)
 {
+        int r;
+
         if (!k->round->view.controller_available)
                 return kafka_fail(k, -EHOSTDOWN, "%s", stop_cause_text(CAUSE_NO_CONTROLLER));
-        if (n || !k->round->view.migrating)
-                return kafka_reject_unknown(k);
-        kafka_describe(k, CAUSE_QUORUM_UNKNOWN, &k->reply->why);
-        return -EACCES;
+        if (!n && k->round->view.migrating) {
+                kafka_describe(k, CAUSE_QUORUM_UNKNOWN, &k->reply->why);
+                return -EACCES;
+        }
+        r = kafka_reject_unknown(k);
+        if (r < 0 || !n || !view_stores_data(&k->round->view, n))
+                return r;
+        return json_object_set_new(k->reply->body, "has_replicas", json_true()) < 0 ? -ENOMEM : 0;
 }
 
 static json_t *budget_json(int64_t budget_ms, int64_t estimate_ms, const struct stop_facts *facts)

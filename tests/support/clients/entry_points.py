@@ -194,6 +194,7 @@ class EntryPoints:
         if mode not in self.gates:
             self.gates[mode] = self.start_gate(mode)
         api, url = self.gates[mode]
+        api.unready = set() if self.case.cluster[self.broker].running() else {f"k-{self.broker}"}
         return self.admission(api.evict(url, self.broker, dry_run))
 
     def gate_dry_run(self):

@@ -39,6 +39,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
                     "metadata": {"continue": str(end) if end <= self.server.pods else ""}}
         for item in body.get("items", ()):
             item["spec"]["nodeName"] = self.server.moved.get(item["metadata"]["name"], item["spec"]["nodeName"])
+            if item["metadata"]["name"] in self.server.unready:
+                item["status"]["conditions"] = []
         data = json.dumps(body).encode()
         self.send_response(status)
         self.send_header("Content-Length", str(len(data)))
@@ -63,6 +65,7 @@ class FakeNodes(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.pods, self.taints, self.forbidden = pods, {}, False
         self.moved = {}  # {pod: another node}
+        self.unready = set()  # names of pods
         self.node_reads = []  # (node, time)
         authority = Authority(directory)
         cert, key = authority.issue("server")

@@ -78,7 +78,7 @@ class LargeFleet(contextlib.ExitStack):
         process = self.sidecar(-1, api.settings | {
             "gate.listener": address, "gate.token.file": self.dir / "token", "gate.namespace": "prod",
             "gate.selector": "app=k", "gate.id.names": "k=0"})
-        return process, lambda broker: api.evict(f"https://{address}/v1/admissions/{TOKEN}", broker)
+        return process, lambda broker, **more: api.evict(f"https://{address}/v1/admissions/{TOKEN}", broker, **more)
 
     def command(self, node, *arguments):
         return [self.build / "sidecar/cli/stepdown", *map(str, arguments), "--config", self.config(node)]

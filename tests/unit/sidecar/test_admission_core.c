@@ -284,6 +284,20 @@ static void only_a_verdict_or_an_offline_node_allows_the_stop(void **state)
         assert_answer(admission_on_drain(&a, &r), ADMISSION_EXEMPT, "offline already");
 }
 
+static void a_fenced_broker_in_a_ready_pod_stops_with_a_warning(void **state)
+{
+        const struct controller_result r = {.reply = {.kind = RESPONSE_UNKNOWN_NODE, .has_replicas = true}};
+
+        (void)state;
+        assert_int_equal(read_cluster("k-broker-0", RUNNING), ADMISSION_DRAIN);
+        assert_answer(admission_on_drain(&a, &r), ADMISSION_EXEMPT, "offline already");
+        assert_int_equal(a.gap, GAP_NONE);
+        assert_int_equal(read_cluster("k-broker-0", READY RUNNING), ADMISSION_DRAIN);
+        assert_answer(admission_on_drain(&a, &r), ADMISSION_CLEARED, "has fenced broker 100");
+        assert_int_equal(a.gap, GAP_RECORDS_AT_RISK);
+        assert_answer(admission_on_reply(&a, ADMISSION_CHECK, &r, false), ADMISSION_CLEARED, "has fenced");
+}
+
 static void warnings_and_dry_runs_never_take_the_slot(void **state)
 {
         struct doc_condition quorum = {"controller_quorum", "the quorum needs 2", STOP_WAIT_CATCH_UP,
@@ -592,6 +606,7 @@ int main(void)
                 TEST(only_an_empty_broker_skips_the_slot),
                 TEST(a_holder_blocks_other_online_nodes_and_its_own_successor),
                 TEST(only_a_verdict_or_an_offline_node_allows_the_stop),
+                TEST(a_fenced_broker_in_a_ready_pod_stops_with_a_warning),
                 TEST(warnings_and_dry_runs_never_take_the_slot),
                 TEST(a_single_replica_waits_without_the_slot),
                 TEST(only_a_ready_new_pod_proves_a_restart),
