@@ -84,6 +84,7 @@ sidecar_lib = static_library('sidecar', files(
         'driver/kafka/view.c',
         'driver/kafka/view_core.c',
         'driver/kafka/visibility.c',
+        'driver/kafka/voters_core.c',
         'driver/kafka/zookeeper.c',
         'driver/query.c',
         'driver/redpanda.c',

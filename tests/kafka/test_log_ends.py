@@ -268,6 +268,15 @@ class LogEnds(unittest.TestCase):
         c.wait_for("a dry run warns", lambda: is_reported(True), interval=0.5)
         c.wait_for("an eviction warns", lambda: is_reported(False), interval=0.5)
 
+    def test_a_new_process_knows_that_a_voter_was_removed(self):
+        self.set_ends(100, 100, 100)
+        self.kafka.voters = (*self.kafka.voters[:2], 1)
+        self.fleet.sidecar(2)
+        c.wait_for("the slot has a record", lambda: self.kafka.records)
+        self.kafka.voters = (self.kafka.voters[0], 1)
+        self.assertEqual(self.cause(1), "quorum")
+        self.assertIn("a voter was removed: add it again", self.fleet.run(1, "check", 1).stdout)
+
     def test_a_broker_is_back_only_with_the_records(self):
         self.assertFalse(json.loads(self.fleet.run(3, "broker", 3, "--json").stdout)["caught_up"])
         self.set_ends(100, 100, 100)

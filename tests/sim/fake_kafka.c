@@ -54,7 +54,7 @@ void fake_init(struct fake_kafka *k, enum fake_layout layout)
         k->controller_skew_ms = k->slot_end = k->n_saved = 0;
         k->slot_unusable = k->slot_replicated = k->settings_unknown = k->quorum_without_times = false;
         k->slot_listed = k->may_reassign = false;
-        k->slot.n_drains = k->slot.n_nodes = k->slot.orders_done = 0;
+        k->slot.n_drains = k->slot.n_nodes = k->slot.orders_done = k->slot.voters = 0;
         k->slot.cluster_stop_ms = 0;
         k->slot.has_orders = false;
 }
@@ -158,6 +158,7 @@ static void copy_slot(struct slot_state *to, const struct slot_state *from)
         memcpy(to->drains, from->drains, (size_t)to->n_drains * sizeof(*to->drains));
         memcpy(to->nodes, from->nodes, (size_t)to->n_nodes * sizeof(*to->nodes));
         to->cluster_stop_ms = from->cluster_stop_ms;
+        to->voters = from->voters;
         to->has_orders = from->has_orders;
         to->orders_broker = from->orders_broker;
         to->orders_done = from->orders_done;

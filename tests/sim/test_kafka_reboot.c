@@ -208,11 +208,42 @@ static void a_quorum_that_stays_small_ends_the_wait(void **state)
         assert_cleared(stop(5), GAP_TOO_FEW_VOTERS);
 }
 
+static void a_new_sidecar_waits_for_a_removed_voter(void **state)
+{
+        (void)state;
+        given(FAKE_SEPARATE);
+        host.scope = HOST_STAYS;
+        assert_cleared(stop(6), GAP_NONE);
+        take_down(6);
+        bring_back(6);
+        kafka.now_ms += 10 * STEP_REGROW_MS;
+        kafka.now.nodes[6].voter = false;
+        assert_int_equal(stop(5).ruling.cause, CAUSE_QUORUM);
+        fake_client_init(&clients[5], 5);
+        assert_int_equal(stop(5).ruling.cause, CAUSE_QUORUM);
+        kafka.now_ms += STEP_REGROW_MS;
+        assert_cleared(stop(5), GAP_TOO_FEW_VOTERS);
+        assert_int_equal(kafka.slot.voters, 2);
+}
+
+static void the_voters_are_recorded_without_any_stop(void **state)
+{
+        (void)state;
+        given(FAKE_SEPARATE);
+        host.scope = HOST_STAYS;
+        clients[1].request = (struct driver_request){.op = DRIVER_UPKEEP, .broker = 1};
+        assert_int_equal(fake_serve(&kafka, &clients[1]).kind, REPLY_DONE);
+        kafka.now.nodes[6].voter = false;
+        assert_int_equal(stop(5).ruling.cause, CAUSE_QUORUM);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_stop_keeps_waiting_until_a_removed_voter_is_added_again),
                 cmocka_unit_test(a_quorum_that_stays_small_ends_the_wait),
+                cmocka_unit_test(a_new_sidecar_waits_for_a_removed_voter),
+                cmocka_unit_test(the_voters_are_recorded_without_any_stop),
                 cmocka_unit_test(hosts_take_turns_in_every_order_of_events),
                 cmocka_unit_test(the_first_node_waits_for_the_quorum_that_its_neighbour_belongs_to),
                 cmocka_unit_test(a_broker_takes_its_turn_beside_a_voter_that_cannot_be_judged),

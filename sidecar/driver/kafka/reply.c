@@ -117,7 +117,7 @@ static void describe_lag(const struct step *s, enum stop_cause cause, struct rea
                               lag_is_growing(l) ? "slow the producers down" : "wait", force_advice(s));
 }
 
-static void describe_quorum(const struct step *s, struct reason *ret)
+static void describe_quorum(const struct step *s, enum stop_cause cause, struct reason *ret)
 {
         const struct kafka_check *c = s->check;
         struct reason fix = {"start the other controllers, or wait until their restarts have ended"};
@@ -133,11 +133,15 @@ static void describe_quorum(const struct step *s, struct reason *ret)
                         reason_format(&fix, LEAVING_CAUSE, n->id, n->id);
                 else if (n->caught_up && n->login_failure && !node_shows_life(n))
                         kafka_describe_login(n, &fix);
+        if (c->quorum == STOP_WAIT_NEVER && cause == CAUSE_QUORUM)
+                reason_format(&fix,
+                              "a voter was removed: add it again, or the stop goes ahead after ten minutes");
+        else if (c->quorum == STOP_WAIT_NEVER)
+                reason_format(&fix, "run at least three controllers");
         reason_format(ret,
                       "the controller quorum needs %" PRId32 " of its %" PRId32 " voters, and %" PRId32
                       " would remain: %.600s",
-                      c->voters_needed, c->voters, c->voters_left,
-                      c->quorum == STOP_WAIT_NEVER ? "run at least three controllers" : fix.text);
+                      c->voters_needed, c->voters, c->voters_left, fix.text);
 }
 
 static void describe_doomed(const struct step *s, struct reason *ret)
@@ -195,7 +199,7 @@ void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret)
                 break;
         case CAUSE_QUORUM:
         case CAUSE_TOO_FEW_VOTERS:
-                describe_quorum(s, ret);
+                describe_quorum(s, cause, ret);
                 break;
         case CAUSE_BROKER_SILENT:
                 if (n->login_failure)

@@ -226,9 +226,13 @@ static const struct member node_members[] = {
         {0},
 };
 static const struct member state_members[] = {
-        MEMBER(slot_state, cluster_stop_ms, TIME), MEMBER(slot_state, has_orders, FLAG),
-        MEMBER(slot_state, orders_broker, INT32),  MEMBER(slot_state, orders_done, INT32),
-        MEMBER(slot_state, orders_from, INT64),    {0},
+        MEMBER(slot_state, cluster_stop_ms, TIME),
+        MEMBER(slot_state, has_orders, FLAG),
+        MEMBER(slot_state, orders_broker, INT32),
+        MEMBER(slot_state, orders_done, INT32),
+        MEMBER(slot_state, orders_from, INT64),
+        OPTIONAL(slot_state, voters, INT32),
+        {0},
 };
 
 static json_t *member_to_json(const struct member *m, const void *at)

@@ -25,6 +25,7 @@
 #define SLOT_HISTORY     20
 #define SLOT_HOLDERS_MAX (SLOT_HISTORY - 1) /* leaves room for SLOT_GUARD_NODE */
 #define SLOT_GUARD_NODE  INT32_MAX
+#define SLOT_NO_VOTERS   (-1) /* the cluster reports no quorum */
 /* A time that readers replace with the record's append time, so that only the brokers' clocks count. */
 #define SLOT_NOW (-1)
 
@@ -69,6 +70,7 @@ struct slot_state {
         struct slot_node nodes[KAFKA_NODES_MAX];
         int32_t n_drains, n_nodes;
         int64_t cluster_stop_ms;
+        int32_t voters; /* of the controller quorum, including any that are expected back; 0: unknown */
         /* Records from offset orders_from on hold replica orders, of which orders_done are restored. */
         bool has_orders;
         int32_t orders_broker, orders_done;

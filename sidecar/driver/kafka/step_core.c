@@ -560,6 +560,11 @@ static int upkeep(struct step *s)
                         keeps_restoring(s) || slot_held_by(s->slot, s->own_node);
         if (!presence_is_due(s))
                 return step_reply(s, reply);
+        /* A disk can fail before any stop has recorded the quorum. */
+        if (step_voters_are_outdated(s) && !s->did[STEP_VIEW])
+                return STEP_VIEW;
+        if (s->did[STEP_VIEW] == STEP_OK)
+                (void)step_note_voters(s); /* no stop is judged */
         slot_node(s->slot, s->own_node)->seen_ms = SLOT_NOW;
         return step_commit(s, reply);
 }

@@ -155,8 +155,11 @@ struct step_client {
         int64_t repair_after_ms;         /* of the slot's topic */
         int64_t force_waits_until_ms;    /* for the slot; 0 after each successful write */
         char noted_stop[DRAIN_TEXT_MAX]; /* the last drain recorded as a stop without a restart */
-        int32_t most_voters;             /* the largest quorum that it has seen recently, and when */
-        int64_t most_voters_ms;
+        struct step_voters {             /* voters_core.c */
+                int32_t seen, before;    /* their last number, and that before it fell; 0: unknown */
+                int64_t seen_ms, fell_ms;
+                bool knows_record;
+        } voters;
         struct node_evidence {
                 int32_t node;
                 int64_t used_ms; /* 0: the entry is free */

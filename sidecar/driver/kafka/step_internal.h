@@ -77,6 +77,11 @@ void step_take_place(struct step *s);
 int step_keep_place(struct step *s);
 /* What the client remembers of @node. A new entry replaces the one that was used least recently. */
 struct node_evidence *step_evidence(struct step_client *c, int32_t node, int64_t now_ms);
+/* Notes the number of the view's voters, also for the next record. Returns whether a voter has just been
+ * removed, and is expected back. */
+bool step_note_voters(struct step *s);
+/* Whether the record's number needs to be compared with a view. */
+bool step_voters_are_outdated(const struct step *s);
 /* Observes the stop's node, and adds the causes of the exits that are open to the other facts in @f. */
 void step_add_exits(struct step *s, struct stop_facts *f);
 /* Whether the stops that the slot records amount to a cluster shutdown. */

@@ -142,26 +142,10 @@ static bool slot_stopped_here(const struct step *s)
         return stopped > 0 && p->m->n_replicas - stopped < p->topic->min_isr;
 }
 
-/* Replacing a voter's disk removes the voter from the quorum and then adds it again. A stop that was waiting
- * for that voter must not take the moment in between for a quorum that is too small for good. */
-static bool quorum_has_just_shrunk(struct step *s)
-{
-        struct step_client *c = s->client;
-        int32_t voters = 0;
-
-        for (int32_t i = 0; i < s->view->n_nodes; i++)
-                voters += s->view->nodes[i].voter;
-        if (voters < c->most_voters && s->now_ms - c->most_voters_ms < STEP_REGROW_MS)
-                return c->most_voters >= 3;
-        c->most_voters = voters;
-        c->most_voters_ms = s->now_ms;
-        return false;
-}
-
 static void add_controllers(struct step *s, struct stop_facts *f)
 {
         bool absent = !s->view->controller_available || zookeeper_stopped_here(s);
-        bool may_regrow = quorum_has_just_shrunk(s);
+        bool may_regrow = step_note_voters(s);
         struct evidence *orphaned = &evidence_of(s)->orphaned;
 
         evidence_note(orphaned, controller_stopped_here(s), s->now_ms);
