@@ -353,8 +353,7 @@ static const struct config_row rows[] = {
          .help = "Reject records with a timestamp further in the past than this (INVALID_TIMESTAMP)."},
         {"log.message.timestamp.after.max.ms", CONFIG_INT64, AT(log_timestamp_after_max_ms),
          "9223372036854775807", 0, INT64_MAX,
-         .help = "Reject records with a timestamp further in the future than this. Such a record delays "
-                 "time-based deletion of its segment."},
+         .help = "Reject records with a timestamp further in the future than this (INVALID_TIMESTAMP)."},
         {"log.message.timestamp.difference.max.ms", CONFIG_INT64, AT(log_timestamp_difference_max_ms),
          "9223372036854775807", 0, INT64_MAX,
          .help = "Used for each of the two limits above that is not set."},

@@ -69,6 +69,9 @@ class WithoutLogin(StockKafkaCase):
         self.change("replicas", [second, first], *self.reassignment(second, first))
         self.assert_needs_force("leader", second, "preferred-election")
         self.assert_needs_force("replicas", [first], *self.reassignment(first))
+        result = self.cluster.client(*self.reassignment(first, second), "--throttle", 1 << 20,
+                                     "--zookeeper", self.cluster.zookeeper, check=True)
+        self.assertIn("You must run --verify", result.stdout)  # Kafka's controller leaves the throttle
 
 
 if __name__ == "__main__":

@@ -46,10 +46,15 @@ static int identify_by_znode(struct cluster *c, bool *ret_is_kafka)
         return r == -ENOENT ? 0 : r;
 }
 
+int successors_identify_controller(struct cluster *c, bool *ret_is_kafka)
+{
+        return c->zk ? identify_by_znode(c, ret_is_kafka) : identify_by_request(c, ret_is_kafka);
+}
+
 int successors_metadata(struct cluster *c, struct metadata_response **ret)
 {
         bool is_kafka = true;
-        int r = c->zk ? identify_by_znode(c, &is_kafka) : identify_by_request(c, &is_kafka);
+        int r = successors_identify_controller(c, &is_kafka);
 
         *ret = NULL;
         return r == 0 && is_kafka ? cluster_metadata(c, NULL, ret) : r;

@@ -13,6 +13,8 @@ enum leader_change {
         CHANGE_TO_FOLLOWER, /* any other member of the ISR */
 };
 
+/* Without a controller in ZooKeeper, the next one may be Apache Kafka's. */
+int successors_identify_controller(struct cluster *c, bool *ret_is_kafka) must_check;
 /* Fresh metadata for successors_split(). NULL if the controller is a Stepdown broker, which hands the records
  * over itself. */
 int successors_metadata(struct cluster *c, struct metadata_response **ret) must_check;

@@ -243,7 +243,7 @@ static int require_space(struct reassign *x)
 /* Before the first byte is copied; those who do not ask for it leave everything as it is. */
 static int set_throttle(struct reassign *x)
 {
-        bool set;
+        bool set, is_kafka;
         int r;
 
         if (x->rate == 0)
@@ -258,11 +258,11 @@ static int set_throttle(struct reassign *x)
                 puts("No data to copy: no throttle is set");
                 return CLI_OK;
         }
-        printf("Warning: You must run --verify periodically, until the reassignment completes, to "
-               "ensure the "
-               "throttle is removed.\n"
-               "The inter-broker throttle limit was set to %" PRId64 " B/s\n",
-               x->rate);
+        /* A Stepdown controller removes the throttle itself. */
+        if (successors_identify_controller(x->c, &is_kafka) < 0 || is_kafka)
+                puts("Warning: You must run --verify periodically, until the reassignment completes, to "
+                     "ensure the throttle is removed.");
+        printf("The inter-broker throttle limit was set to %" PRId64 " B/s\n", x->rate);
         (void)fflush(stdout);
         return CLI_OK;
 }

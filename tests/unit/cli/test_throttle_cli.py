@@ -12,8 +12,6 @@ from zk_client import READ_ONLY
 
 LEADER, FOLLOWER = "leader.replication.throttled.replicas", "follower.replication.throttled.replicas"
 RATES = ("leader.replication.throttled.rate", "follower.replication.throttled.rate")
-WARNING = ("Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is "
-           "removed.\n")
 CLEARED = ("Clearing broker-level throttles on brokers 1,2,3\n"
            "Clearing topic-level throttles on topics a\n")
 STATES = ("Status of partition reassignment:\n"
@@ -69,7 +67,7 @@ class Throttle(ClusterCase):
         r = self.kafka("reassign", *self.manual(), "--execute", "--throttle", 2000000)
         self.expect(r, OK, err="")
         self.assertEqual(r.out.splitlines(keepends=True)[2:], [
-            WARNING, "The inter-broker throttle limit was set to 2000000 B/s\n",
+            "The inter-broker throttle limit was set to 2000000 B/s\n",
             "Successfully started reassignment of partitions [a,0], [a,1]\n"])
         self.assertEqual(self.edits(0), {b: dict.fromkeys(RATES, "2000000") for b in self.BROKERS})
         self.assertEqual(self.edits(1), {(2, "a"): {LEADER: "0:1,0:2", FOLLOWER: "0:3"}})
@@ -195,7 +193,7 @@ class Throttle(ClusterCase):
         r = self.zookeeper(root, "reassign", *self.manual(), "--execute", "--throttle", 2000000)
         self.expect(r, OK, err=["cannot verify that the copies fit"])
         self.assertEqual(r.out.splitlines(keepends=True)[2:], [
-            WARNING, "The inter-broker throttle limit was set to 2000000 B/s\n",
+            "The inter-broker throttle limit was set to 2000000 B/s\n",
             "Successfully started reassignment of partitions [a,0], [a,1]\n"])
         self.assertEqual(self.config(root, "topics/a"), {"retention.ms": "5", LEADER: "0:1,0:2", FOLLOWER: "0:3"})
         for broker in (1, 2, 3):
