@@ -15,20 +15,17 @@ from kraft_cluster import java, output_of
 from paced_producers import PRODUCERS
 from processes import peak_rss_mb
 from secure_cluster import write_properties
+from warm_up import is_level
 
 RECORD_BYTES = 1000
-LEVEL_ROUNDS, LEVEL_GAIN = 3, 1.05
+FETCH_PASSES = 8  # one would take a fraction of a second, most of it for the client's start
 # A light load: on two cores, a restarted Kafka broker falls behind at a few thousand requests per second.
 PARTITIONS_PER_TOPIC, WRITTEN_PARTITIONS = 100, 10
 
 
 class Cost(Benchmark):
     def is_warm(self, rounds):
-        def level(key):
-            values = [r[key] for r in rounds[-2 * LEVEL_ROUNDS:]]
-            return median(values[LEVEL_ROUNDS:]) < LEVEL_GAIN * median(values[:LEVEL_ROUNDS])
-
-        return len(rounds) >= 2 * LEVEL_ROUNDS and level("produce_mb_per_cpu_s") and level("fetch_mb_per_cpu_s")
+        return all(is_level([1 / r[key] for r in rounds]) for key in ("produce_mb_per_cpu_s", "fetch_mb_per_cpu_s"))
 
     def run_client(self, *client):
         """Returns its output, its duration and the brokers' CPU time."""
@@ -48,14 +45,17 @@ class Cost(Benchmark):
         return {"produce_mb_per_cpu_s": mb / cpu_s, "produce_mb_per_s": records_per_s * RECORD_BYTES / 1e6}
 
     def fetch(self, topic, mb):
-        source = ["-Xauto.offset.reset=earliest", "-G", topic] if self.args.coordinated else ["-C", "-t"]
-        # With -e, every run would end with an empty fetch, for which any broker waits for half a second.
-        dots, seconds, cpu_s = self.run_client("kcat", "-b", self.cluster.bootstrap, "-c", self.args.records, "-qf.",
-                                               *(f"-X{key}={value}" for key, value in self.security.items()),
-                                               *source, topic)
-        if len(dots) != self.args.records:
-            raise c.ClusterError(f"read {len(dots)} of {self.args.records} records")
-        return {"fetch_mb_per_cpu_s": mb / cpu_s, "fetch_mb_per_s": mb / seconds}
+        seconds = cpu_s = 0
+        for i in range(FETCH_PASSES):
+            source = ["-Xauto.offset.reset=earliest", "-G", f"{topic}-{i}"] if self.args.coordinated else ["-C", "-t"]
+            # With -e, every run would end with an empty fetch, for which any broker waits for half a second.
+            dots, elapsed, spent = self.run_client(
+                "kcat", "-b", self.cluster.bootstrap, "-c", self.args.records, "-qf.",
+                *(f"-X{key}={value}" for key, value in self.security.items()), *source, topic)
+            if len(dots) != self.args.records:
+                raise c.ClusterError(f"read {len(dots)} of {self.args.records} records")
+            seconds, cpu_s = seconds + elapsed, cpu_s + spent
+        return {"fetch_mb_per_cpu_s": FETCH_PASSES * mb / cpu_s, "fetch_mb_per_s": FETCH_PASSES * mb / seconds}
 
     def fetch_with_java(self, topic, mb):
         output, _, _ = self.run_client(
