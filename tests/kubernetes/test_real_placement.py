@@ -197,14 +197,20 @@ class Placement(unittest.TestCase):
         return self.plane.run("helm", subcommand, "stepdown", chart, "--kubeconfig", self.plane.dir / "admin.conf",
                               "--namespace", site.name, "--values", path, *options, check=False)
 
+    def install_last_release(self, site, **values):
+        """With the changelog's first step of an upgrade."""
+        r = self.helm(site, "install", release.build(release.LAST).parent / "manifests/helm/stepdown", **values)
+        self.assertEqual(r.returncode, 0, r.stderr)
+        self.plane.kubectl("-n", site.name, "patch", "statefulset", "stepdown-zookeeper", "-p",
+                           json.dumps({"spec": {"updateStrategy": {"rollingUpdate": None}}}))
+
     def test_an_upgrade_that_could_strand_a_pod_names_the_value_to_set(self):
         def rejection(*options, **values):
             r = self.helm(site, "upgrade", CHART, "--dry-run=server", *options, **OPEN, **values)
             return r.stderr if r.returncode else None
 
         site = Site(self.api, pod_templates(antiAffinity="preferred"), is_zonal=False)
-        installed = self.helm(site, "install", release.build(release.LAST).parent / "manifests/helm/stepdown")
-        self.assertEqual(installed.returncode, 0, installed.stderr)
+        self.install_last_release(site)
         for zone in "abc":
             site.add_node(zone)
         for pod in (*SERVERS, "stepdown-0", "stepdown-1", "stepdown-2"):
@@ -223,7 +229,7 @@ class Placement(unittest.TestCase):
 
     def test_a_reused_min_nodes_and_an_open_cluster_are_rejected(self):
         site = Site(self.api, {}, is_zonal=False)
-        self.helm(site, "install", release.build(release.LAST).parent / "manifests/helm/stepdown", minNodes=3)
+        self.install_last_release(site, minNodes=3)
         upgrade = (site, "upgrade", CHART, "--dry-run=server")
         self.assertIn("replaced by antiAffinity", self.helm(*upgrade, "--reuse-values").stderr)
         self.assertIn("insecure=true", self.helm(*upgrade).stderr)
