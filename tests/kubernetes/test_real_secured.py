@@ -5,7 +5,8 @@ import unittest
 
 import cluster as c
 import release
-from helm_case import COMMON
+from helm_case import COMMON, OPEN
+from release_case import ReleaseCase
 from secured_case import WITH_HELM, WITH_RENDERED_MANIFESTS, SecuredCase
 
 TIER = "release"
@@ -92,6 +93,42 @@ class FromLastRelease(SecuredCase):
             self.roll_to(COMMON["image"], f"{step}\n{WITH_HELM}")
             self.assert_same_as_template()
             self.roll_to("localhost/stepdown:last", "helm -n streams rollback stepdown --timeout=15m")
+
+
+class PartsFromLastRelease(ReleaseCase):
+    """Releases without security.secretName need one more value."""
+
+    @classmethod
+    def import_images(cls):
+        super().import_images()
+        cls.last = release.build(release.LAST)
+        cls.import_programs(cls.last, "localhost/stepdown:last")
+
+    def deploy_last(self):
+        self.run_helm("upgrade", "--install", "stepdown", self.last.parent / "manifests/helm/stepdown", "--timeout=15m",
+                      "-f", self.values_file(self.values | {"image": "localhost/stepdown:last"}))
+
+    def upgrade_and_return(self, advice, added, go_back):
+        del self.values["insecure"]
+        self.deploy_last()
+        self.wait_brokers(3)
+        self.stepdown("topics", "create", "orders", "--partitions", 3, "--replication-factor", 3)
+        self.assertIn(advice, self.upgrade(check=False).stderr)
+        for change in (lambda: self.upgrade(**added), go_back):
+            before = self.uids()
+            change()
+            self.assertFalse(before & self.uids())
+            self.assert_drained()
+
+    def test_an_open_cluster(self):
+        self.upgrade_and_return("insecure=true", OPEN, lambda: self.run_helm("rollback", "stepdown", "--timeout=15m"))
+
+    def test_passwords_without_an_admin_token(self):
+        """No roll can remove the token again, so the way back is an upgrade that keeps it."""
+        self.put_secret("users", {"broker": "one"})
+        self.put_secret("admin", {"token": "two"})
+        self.values |= {"sasl": {"secretName": "users"}}
+        self.upgrade_and_return("set admin.secretName", {"admin": {"secretName": "admin"}}, self.deploy_last)
 
 
 if __name__ == "__main__":
