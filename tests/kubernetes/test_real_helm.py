@@ -150,7 +150,7 @@ class Releases(HelmCase):
             [("stepdown-1", 9094)],
         )
 
-        r = self.helm("upgrade", "secure", {**values, "sasl": {}}, check=False)
+        r = self.helm("upgrade", "secure", {**values, "sasl": {}, "external": {}}, check=False)
         self.assertIn("running brokers use SASL_SSL", r.stderr)
         # A roll completes only if the restarted brokers replicate.
         self.helm("upgrade", "secure", {**values, "config": {"num.partitions": 2}})
