@@ -18,8 +18,8 @@
 
 #define DEFAULT_SOCKET "/run/stepdown-sidecar/ctl.sock"
 #define GRACE_VARIABLE "TERMINATION_GRACE_PERIOD_SECONDS"
-#define GRACE_S        1800 /* the default of stop.timeout */
-#define RESERVE_S      30   /* the default of drain.reserve */
+#define RESERVE_S      30 /* the default of drain.reserve */
+#define ABSENCE_S      60 /* if the grace period is unknown, a longer wait could get the broker killed */
 #define START_S        10
 #define SILENCE_S      10 /* during a drain the sidecar sends a status every second */
 #define RETRY          (-1)
@@ -30,7 +30,8 @@ static const char usage[] =
         "  poststart     tell the sidecar that the broker has restarted; always succeeds\n"
         "  install FILE  copy this program to FILE, from an init container\n\n"
         "The sidecar's socket is $STEPDOWN_SIDECAR_CONTROL_SOCKET, or " DEFAULT_SOCKET ".\n"
-        "Without a sidecar, prestop waits until 30 seconds of $" GRACE_VARIABLE " remain.\n";
+        "Without a sidecar, prestop waits until 30 seconds of $" GRACE_VARIABLE " remain,\n"
+        "or for 60 seconds if that is unset.\n";
 
 static void fclosep(FILE **f)
 {
@@ -53,13 +54,12 @@ static time_t now_s(void)
         return t.tv_sec;
 }
 
-/* How long a stop may wait and still leave the broker time for its own shutdown. */
-static time_t stop_limit_s(void)
+/* Until when a stop may wait and still leave the broker time for its own shutdown. 0: unknown. */
+static time_t stop_deadline_s(void)
 {
-        const char *text = getenv(GRACE_VARIABLE);
-        long grace_s = text ? strtol(text, NULL, 10) : 0;
+        long grace_s = strtol(getenv(GRACE_VARIABLE) ?: "", NULL, 10);
 
-        return (grace_s > 0 ? grace_s : GRACE_S) - RESERVE_S;
+        return grace_s > 0 ? now_s() + MAX(grace_s - RESERVE_S, 1) : 0;
 }
 
 /* A stream of the responses to @request, or NULL. */
@@ -112,7 +112,7 @@ static int judge(const json_t *response, bool needs_verdict)
         return EX_TEMPFAIL;
 }
 
-static int exchange(const char *request, bool needs_verdict)
+static int exchange(const char *request, bool needs_verdict, time_t *heard_s)
 {
         cleanup_with(fclosep) FILE *f = ask(request);
         int status = RETRY;
@@ -125,19 +125,20 @@ static int exchange(const char *request, bool needs_verdict)
                 json_decref(response);
                 if (!ok)
                         break;
+                *heard_s = now_s();
         }
         return status;
 }
 
-/* A repeated request joins the drain in progress. A sidecar that responds has a deadline of its own, so
- * @limit_s ends only the retries. */
-static int request(const char *text, bool needs_verdict, time_t limit_s)
+/* A repeated request joins the drain in progress. The retries end at @deadline_s, or if that is 0, after
+ * @patience_s without a response. */
+static int request(const char *text, bool needs_verdict, time_t deadline_s, time_t patience_s)
 {
-        const time_t began_s = now_s();
+        time_t heard_s = now_s();
         int status;
 
-        while ((status = exchange(text, needs_verdict)) == RETRY) {
-                if (now_s() - began_s >= limit_s) {
+        while ((status = exchange(text, needs_verdict, &heard_s)) == RETRY) {
+                if (now_s() >= (deadline_s ?: heard_s + patience_s)) {
                         (void)fprintf(stderr, "stepdown-hook: no sidecar responds at %s\n", socket_path());
                         return EX_UNAVAILABLE;
                 }
@@ -168,10 +169,10 @@ int main(int argc, char **argv)
                 return request(
                         "{\"op\":\"drain\",\"subscribe\":true,\"before_stop\":true,\"intent\":\"restart\","
                         "\"local_stop\":true,\"reason\":\"pod termination\",\"requested_by\":\"preStop\"}\n",
-                        true, stop_limit_s());
+                        true, stop_deadline_s(), ABSENCE_S);
         /* The kubelet kills a container whose postStart hook fails. */
         if (argc == 2 && strcmp(argv[1], "poststart") == 0) {
-                (void)request("{\"op\":\"restarted\"}\n", false, START_S);
+                (void)request("{\"op\":\"restarted\"}\n", false, 0, START_S);
                 return EX_OK;
         }
         if (argc == 3 && strcmp(argv[1], "install") == 0)
