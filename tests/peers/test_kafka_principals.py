@@ -83,7 +83,7 @@ class Principals(unittest.TestCase):
             "listener.security.protocol.map":
                 ",".join(["PLAINTEXT:PLAINTEXT", *(f"{name}:{kind}" for name, (kind, _) in LISTENERS.items())]),
             "admin.listener": f"127.0.0.1:{admin}", "ssl.client.auth": "required", RULES: "RULE:(?s)(.*)/[$1]/",
-            "sasl.enabled.mechanisms": "PLAIN", "super.users": "User:ANONYMOUS",
+            "admin.token.file": cl.token_file(), "sasl.enabled.mechanisms": "PLAIN", "super.users": "User:ANONYMOUS",
             "log.cleaner.enable": "true", "log.cleaner.dedupe.buffer.size": 1 << 21,
             "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer"}
         for i, (name, (_, own)) in enumerate(LISTENERS.items()):

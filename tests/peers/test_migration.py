@@ -55,6 +55,7 @@ class KafkaCluster(c.Cluster):
             "ssl.truststore.type": "PEM", "ssl.truststore.location": self.ca.cert,
             "ssl.principal.mapping.rules": "RULE:^CN=([^,]+)$/$1/L,DEFAULT",
             "admin.listener": f"127.0.0.1:{ports['admin']}", "broker.rack": f"zone-{broker.id}",
+            "admin.token.file": self.token_file(),
             "inter.broker.listener.name": "SASL_PLAINTEXT", "sasl.enabled.mechanisms": SCRAM,
             "sasl.mechanism.inter.broker.protocol": SCRAM,
             "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config": jaas("broker", SCRAM),

@@ -176,8 +176,9 @@ class Broker:
     def credentials(self):
         """The headers that this broker requires even of a client that only reads."""
         with contextlib.suppress(FileNotFoundError):
-            config = (self.dir / "broker.yaml").read_text()
-            named = re.search(r'^admin.token.file: "(.+)"$', config, re.MULTILINE)
+            file = self.dir / "broker.yaml"
+            config = (file if file.exists() else file.with_suffix(".properties")).read_text()
+            named = re.search(r'^admin.token.file(?:: "|=)([^"\n]+)', config, re.MULTILINE)
             if named and "authorizer.class.name" in config:
                 return {"Authorization": f"Bearer {Path(named[1]).read_text().strip()}"}
         return {}
