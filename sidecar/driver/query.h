@@ -21,7 +21,7 @@ struct querier {
 /* The remedy if a broker's admin API rejects a query with 401. */
 #define QUERY_TOKEN_FIX                                                                                      \
         "run this as root on a running broker's host, or name a file with the current token in "             \
-        "STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE"
+        "STEPDOWN_SIDECAR_ADMIN_TOKEN_FILE, or in admin.token.file of sidecar.yaml"
 
 struct controller_result {
         int error;       /* -errno without a response; -EBADMSG if the response is invalid */
