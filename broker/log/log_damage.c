@@ -340,7 +340,8 @@ int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *sto
 
         if (!is_wrong && !(is_active && offset_is_suspect(l, &last, expected)))
                 return 0;
-        if (expected < l->synced_end)
+        /* A batch that is suspect only for its gap is usually sound, and no start cuts it. */
+        if (expected < l->synced_end && (is_wrong || l->overlap_offset > 0))
                 log_save_cut(s, last.position, expected);
         if (!is_wrong) {
                 l->suspect_offset = MIN(l->suspect_offset, expected);
@@ -349,7 +350,13 @@ int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *sto
         slog_warning("log-cut", "truncated the log at a batch with a wrong offset or leader epoch",
                      SL_STR("dir", l->dir), SL_INT("end_offset", expected), SL_INT("bytes_cut", last.size),
                      SL_INT("segments_deleted", 0));
-        return partition_log_truncate_to(l, expected);
+        int r = partition_log_truncate_to(l, expected);
+
+        if (r < 0 || last.base_offset >= expected || l->overlap_offset > 0)
+                return r;
+        /* The two overlapped, so it may be the previous batch that was raised. */
+        l->overlap_offset = last.base_offset;
+        return log_drop_flipped_tail(l, stored, clean);
 }
 
 /* Replication depends on this epoch immediately, long before the background verification checks it. */

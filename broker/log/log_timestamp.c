@@ -64,30 +64,74 @@ static int search_batch(const struct record_batch *b, const struct wanted *w, st
         return 1;
 }
 
+static int load_verified(struct segment *s, const struct batch_meta *meta, struct buf *bytes,
+                         struct record_batch *ret)
+{
+        int r = segment_read(s, meta->position, (size_t)meta->size, bytes);
+
+        if (r == 0)
+                r = record_batch_parse(bytes->data, bytes->len, ret);
+        if (r == 0 && record_batch_check(ret) < 0)
+                r = -EBADMSG;
+        return r < 0 ? r : moved_batch_check(s, INT64_MAX, meta->position, bytes->data, &bytes->len);
+}
+
 static int load_and_search(struct segment *s, const struct batch_meta *meta, const struct wanted *w,
                            struct found *ret)
 {
         cleanup_with(buf_donep) struct buf bytes = {0};
         struct record_batch b;
-        int r;
 
-        buf_init(&bytes, 0);
-        r = segment_read(s, meta->position, (size_t)meta->size, &bytes);
-        if (r == 0)
-                r = record_batch_parse(bytes.data, bytes.len, &b);
-        if (r == 0 && (record_batch_check(&b) < 0 ||
-                       moved_batch_check(s, INT64_MAX, meta->position, bytes.data, &bytes.len) == -EBADMSG)) {
-                r = -EBADMSG;
-                log_note_read_error(s, meta->base_offset, r);
-        }
-        return r < 0 ? r : search_batch(&b, w, ret);
+        return load_verified(s, meta, &bytes, &b) ?: search_batch(&b, w, ret);
 }
 
-static int search_segment(struct segment *s, const struct wanted *wanted, struct found *ret)
+struct trail {                      /* of a walk */
+        struct batch_meta previous; /* size 0: none */
+        int64_t next_offset;        /* no batch that follows begins below it */
+        bool follows_gap;           /* the batch in hand does */
+};
+
+/* The CRC covers no offset, so only the neighbours show that one was lowered. */
+static int next_in_order(struct segment_walk *w, struct trail *t, struct batch_meta *b)
+{
+        int r;
+
+        t->previous = *b;
+        r = batch_cursor_next(&w->cursor, b);
+        if (r <= 0)
+                return r;
+        if (b->base_offset < t->next_offset)
+                return -EBADMSG;
+        /* The time index has confirmed a batch at which the walk begins within the segment. */
+        t->follows_gap = b->base_offset > t->next_offset && (t->previous.size > 0 || b->position == 0);
+        t->next_offset = b->last_offset + 1;
+        return 1;
+}
+
+/* The search ends at @b. It must not have been raised, and its predecessor must not have been passed over
+ * because of a damaged timestamp. */
+static int confirm(struct segment_walk *w, const struct trail *t, const struct batch_meta *b,
+                   int64_t end_offset)
+{
+        struct batch_meta next = {.base_offset = end_offset};
+        cleanup_with(buf_donep) struct buf bytes = {0};
+        struct record_batch previous;
+        int r = t->previous.size > 0 ? load_verified(w->segment, &t->previous, &bytes, &previous) : 0;
+
+        if (r < 0 || !t->follows_gap)
+                return r;
+        r = batch_cursor_next(&w->cursor, &next);
+        return r < 0 ? r : b->last_offset < next.base_offset ? 0 : -EBADMSG;
+}
+
+/* @end_offset: of the segment. */
+static int search_segment(struct segment *s, const struct wanted *wanted, int64_t end_offset,
+                          struct found *ret)
 {
         uint8_t window[SEGMENT_WINDOW];
+        struct trail trail = {.next_offset = s->base_offset};
+        struct batch_meta meta = {0};
         struct segment_walk w;
-        struct batch_meta meta;
         int64_t position;
         int r = segment_floor_timestamp(s, wanted->timestamp, &position);
 
@@ -95,7 +139,7 @@ static int search_segment(struct segment *s, const struct wanted *wanted, struct
                 r = segment_walk_init(&w, s, position, window, sizeof(window));
         if (r < 0)
                 return r;
-        while ((r = batch_cursor_next(&w.cursor, &meta)) > 0 && meta.base_offset < wanted->bound) {
+        while ((r = next_in_order(&w, &trail, &meta)) > 0 && meta.base_offset < wanted->bound) {
                 if (meta.max_timestamp < wanted->timestamp || meta.last_offset < wanted->from)
                         continue;
                 if (wanted->whole) {
@@ -108,10 +152,12 @@ static int search_segment(struct segment *s, const struct wanted *wanted, struct
                 if (r != 0)
                         break;
         }
+        if (r > 0)
+                r = confirm(&w, &trail, &meta, end_offset) ?: meta.base_offset < wanted->bound;
         segment_walk_done(&w);
-        if (r == -ENODATA)
-                return 0; /* an append is going on behind the bound */
-        return r > 0 && meta.base_offset >= wanted->bound ? 0 : r;
+        if (r == -EBADMSG)
+                log_note_read_error(s, s->base_offset, r);
+        return r == -ENODATA ? 0 : r; /* an append is going on behind the bound */
 }
 
 /* Can a sealed segment be passed over? */
@@ -137,7 +183,7 @@ static int find_from(struct partition_log *l, int64_t timestamp, int64_t bound, 
                 struct segment *s = log_segment_for(l, at, &next);
 
                 if (!skip_segment(s, next == INT64_MAX, timestamp))
-                        r = search_segment(s, &wanted, &f);
+                        r = search_segment(s, &wanted, MIN(next, atomic_load(&l->end_offset)), &f);
                 if (r == -ENOENT && next <= atomic_load(&l->start_offset))
                         r = 0; /* retention took it meanwhile */
                 segment_unref(s);

@@ -473,37 +473,55 @@ int segment_lock_offsets(struct segment *s, int64_t offset, int64_t position)
         return r;
 }
 
-/* Where the indexes say to begin; 0 when they say nothing. */
-static int64_t floor_position(struct segment *s, int64_t offset)
+/* Where the indexes say to begin; 0 when they say nothing. *ret_last: the last offset of the batch there. */
+static int64_t floor_batch(struct segment *s, int64_t offset, int64_t *ret_last)
 {
         char path[PATH_MAX];
-        int32_t position = 0;
-        int64_t newest = -1;
+        struct offset_entry e = {0};
         int r = segment_lock_offsets(s, offset, INT64_MAX);
 
-        if (s->newest_base_offset >= 0 && offset >= s->newest_base_offset)
-                newest = s->newest_position;
-        else if (r == 0)
-                r = segment_own_path(s, SEGMENT_SUFFIX_INDEX, path);
-        if (newest < 0 && r == 0)
-                r = offset_index_floor(&s->offsets, path, (int32_t)MIN(offset - s->base_offset, INT32_MAX),
-                                       &position);
+        if (s->newest_base_offset >= 0 && offset >= s->newest_base_offset) {
+                e = (struct offset_entry){(int32_t)(s->newest_last_offset - s->base_offset),
+                                          (int32_t)s->newest_position};
+                r = 0;
+        } else if (r == 0) {
+                r = segment_own_path(s, SEGMENT_SUFFIX_INDEX, path)
+                            ?: offset_index_floor(&s->offsets, path,
+                                                  (int32_t)MIN(offset - s->base_offset, INT32_MAX), &e);
+        }
         pthread_mutex_unlock(&s->lock);
-        if (newest >= 0)
-                return newest;
-        return r < 0 || position < 0 ? 0 : position;
+        *ret_last = s->base_offset + e.offset;
+        return r < 0 || e.position < 0 ? 0 : e.position;
+}
+
+static int64_t floor_position(struct segment *s, int64_t offset)
+{
+        return floor_batch(s, offset, &(int64_t){0});
+}
+
+static bool batch_ends_at(struct segment *s, int64_t position, int64_t last_offset)
+{
+        struct batch_meta b;
+
+        return locate_from(s, position, last_offset, &b) == 0 && b.position == position &&
+               b.last_offset == last_offset;
 }
 
 int segment_locate(struct segment *s, int64_t offset, struct batch_meta *ret)
 {
-        int64_t position = segment_known_position(s, offset);
+        int64_t position = segment_known_position(s, offset), last;
         int r;
 
-        if (position >= 0 && locate_from(s, position, offset, ret) == 0)
+        if (position >= 0 && locate_from(s, position, offset, ret) == 0 && ret->position == position)
                 return 0;
-        position = floor_position(s, MAX(offset, s->base_offset));
+        position = floor_batch(s, MAX(offset, s->base_offset), &last);
         r = locate_from(s, position, offset, ret);
 
+        /* A flipped bit may have lowered the batch at which the walk began, which then leaves a gap. Only a
+         * walk that includes its predecessor sees the overlap. */
+        if (position > 0 && (r == -ENXIO || (r == 0 && ret->base_offset > offset)) &&
+            !batch_ends_at(s, position, last))
+                r = -EBADMSG;
         /* The index is a hint only: what it points at may be no batch, or one behind @offset. */
         if (position > 0 && (r == -EBADMSG || r == -ENODATA))
                 r = locate_from(s, 0, offset, ret);

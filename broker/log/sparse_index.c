@@ -296,16 +296,15 @@ bool offset_index_has_in_memory(const struct sparse_index *x, int64_t offset, in
         return oldest.offset <= offset && oldest.position <= position;
 }
 
-int offset_index_floor(struct sparse_index *x, const char *path, int32_t offset, int32_t *ret_position)
+int offset_index_floor(struct sparse_index *x, const char *path, int32_t offset, struct offset_entry *ret)
 {
         struct entry e = {0};
         uint32_t n;
         int r = count_upto(x, path, BY_OFFSET, offset, &n, &e);
 
-        if (r < 0)
-                return r;
-        *ret_position = n == 0 ? 0 : e.position;
-        return 0;
+        if (r == 0)
+                *ret = (struct offset_entry){e.offset, e.position};
+        return r;
 }
 
 int offset_index_floor_position(struct sparse_index *x, const char *path, int32_t position,

@@ -30,6 +30,10 @@ struct sparse_index {
         bool loaded;
 };
 
+struct offset_entry {
+        int32_t offset, position;
+};
+
 void sparse_index_init(struct sparse_index *x, uint8_t entry_size);
 void sparse_index_done(struct sparse_index *x); /* forgets what was not written */
 
@@ -53,8 +57,8 @@ void time_index_append(struct sparse_index *x, const char *path, int64_t timesta
 
 /* Whether searches for @offset and for @position stay among the entries in memory. */
 bool offset_index_has_in_memory(const struct sparse_index *x, int64_t offset, int64_t position);
-/* Position of the entry with the largest offset <= @offset; 0 when there is none. */
-int offset_index_floor(struct sparse_index *x, const char *path, int32_t offset, int32_t *ret_position)
+/* The entry with the largest offset <= @offset; zeros when there is none. */
+int offset_index_floor(struct sparse_index *x, const char *path, int32_t offset, struct offset_entry *ret)
         must_check;
 /* The largest position of an entry that is <= @position; 0 when there is none. */
 int offset_index_floor_position(struct sparse_index *x, const char *path, int32_t position,
@@ -66,9 +70,6 @@ int offset_index_after(struct sparse_index *x, const char *path, int32_t offset,
 /* The number of entries whose position is < @position. */
 int offset_index_count_before(struct sparse_index *x, const char *path, int32_t position, uint32_t *ret)
         must_check;
-struct offset_entry {
-        int32_t offset, position;
-};
 /* Copies up to @max entries, from number @first on. Returns how many, which is 0 only at the end. */
 int offset_index_copy(struct sparse_index *x, const char *path, uint32_t first, struct offset_entry *out,
                       uint32_t max) must_check;

@@ -73,7 +73,7 @@ static void append(int32_t step, int32_t more)
 static void look_up(int64_t key)
 {
         const struct entry *e = floor_of(key);
-        int32_t offset, position;
+        int32_t offset;
         int64_t timestamp;
 
         if (f.times) {
@@ -81,8 +81,10 @@ static void look_up(int64_t key)
 
                 FUZZ_CHECK(e ? r == 0 && timestamp == e->key && offset == e->offset : r == -ENOENT);
         } else {
-                FUZZ_CHECK(offset_index_floor(&f.index, f.path, (int32_t)key, &position) == 0);
-                FUZZ_CHECK(position == (e ? e->position : 0));
+                struct offset_entry found = {0};
+
+                FUZZ_CHECK(offset_index_floor(&f.index, f.path, (int32_t)key, &found) == 0);
+                FUZZ_CHECK(found.position == (e ? e->position : 0) && found.offset == (e ? e->offset : 0));
         }
 }
 
@@ -147,10 +149,10 @@ static void step(struct input *in)
 /* Nothing is known of what foreign bytes answer, but that they answer. */
 static void ask_foreign(int32_t number)
 {
-        int32_t offset, position;
+        int32_t offset;
         int64_t timestamp;
 
-        (void)!offset_index_floor(&f.index, f.path, number, &position);
+        (void)!offset_index_floor(&f.index, f.path, number, &(struct offset_entry){0});
         (void)!time_index_floor(&f.index, f.path, number, &timestamp, &offset);
         (void)!sparse_index_truncate(&f.index, f.path, number);
         offset_index_append(&f.index, f.path, number, 1);

@@ -1,4 +1,4 @@
-/* A flipped bit in the base offset of a compacted log's batch never reaches a reader, and is repaired from a
+/* A flipped bit in the base offset of a batch never reaches a reader, and is repaired from a
  * second log with the same history. */
 #include "log_testing.h"
 
@@ -14,7 +14,8 @@
 #include "log/log_repair.h"
 #include "log/partition_log_internal.h"
 
-#define BASE_OFFSET_LAST_BYTE 7
+#define BASE_OFFSET_LAST_BYTE   7
+#define MAX_TIMESTAMP_LAST_BYTE 42
 
 /* Batches of two records: alone between gaps, in runs, and at both ends of each segment. */
 static const int64_t BASES[] = {5, 16, 18, 20, 32, 47, 49, 64, 66, 68, 70, 90, 104, 106, 128, 130};
@@ -28,14 +29,19 @@ struct pair {
         int32_t value_bytes;
 };
 
+static int64_t base_of(const struct pair *p, size_t i)
+{
+        return p->config.cleanup & CLEANUP_COMPACT ? BASES[i] : 2 * (int64_t)i;
+}
+
 static void follow_from(const struct pair *p, struct partition_log *l)
 {
         for (size_t i = 0; i < ARRAY_SIZE(BASES); i++)
-                if (BASES[i] >= partition_log_end_offset(l))
-                        assert_int_equal(follow_made(l, &(struct made){.base_offset = BASES[i],
+                if (base_of(p, i) >= partition_log_end_offset(l))
+                        assert_int_equal(follow_made(l, &(struct made){.base_offset = base_of(p, i),
                                                                        .n_records = 2,
                                                                        .value_bytes = p->value_bytes,
-                                                                       .timestamp_ms = 10 * BASES[i],
+                                                                       .timestamp_ms = 10 * base_of(p, i),
                                                                        .epoch = 1}),
                                          0);
 }
@@ -47,15 +53,15 @@ static void age(struct partition_log *l)
                 l->segments.items[i]->warmth.fresh_ms = 0;
 }
 
-static void pair_open(struct pair *p, void **state, int32_t value_bytes)
+static void pair_open_as(struct pair *p, void **state, int32_t value_bytes, bool has_gaps)
 {
         static int number;
         char name[32];
 
         slog_set_level((enum slog_level)0);
         *p = (struct pair){.config = small_config(), .value_bytes = value_bytes};
-        p->config.cleanup = CLEANUP_COMPACT;
-        p->config.index_interval_bytes = INT32_MAX;
+        p->config.cleanup = has_gaps ? CLEANUP_COMPACT : CLEANUP_DELETE;
+        p->config.index_interval_bytes = has_gaps ? INT32_MAX : 0;
         p->config.segment_bytes = 6 * (2 * value_bytes + 90);
         (void)snprintf(name, sizeof(name), "peer-%d", number);
         p->peer = open_log(tmpdir_path(state, name), &p->config, 0, false);
@@ -65,6 +71,11 @@ static void pair_open(struct pair *p, void **state, int32_t value_bytes)
         follow_from(p, p->log);
         assert_int_equal(p->log->segments.n, 3);
         age(p->log);
+}
+
+static void pair_open(struct pair *p, void **state, int32_t value_bytes)
+{
+        pair_open_as(p, state, value_bytes, true);
 }
 
 static void pair_close(struct pair *p)
@@ -121,6 +132,20 @@ static int count_unreadable(const struct pair *p, int64_t end)
         return unreadable;
 }
 
+/* Each search by time returns what the peer returns, or an error. */
+static void check_searches(const struct pair *p, int64_t end)
+{
+        for (size_t i = 0; i < ARRAY_SIZE(BASES) && base_of(p, i) < end; i++) {
+                int64_t offset = 0, timestamp = 0;
+                int r = partition_log_find_timestamp(p->log, 10 * base_of(p, i), end, &offset, &timestamp);
+
+                if (r == -EBADMSG)
+                        continue;
+                assert_int_equal(r, 0);
+                assert_int_equal(offset, base_of(p, i));
+        }
+}
+
 static void repair(const struct pair *p)
 {
         cleanup_with(buf_donep) struct buf data = {0};
@@ -151,6 +176,7 @@ static int heal(const struct pair *p)
                       trusted = partition_log_take_trusted_end(p->log);
         int unreadable = count_unreadable(p, MIN(trusted, end));
 
+        check_searches(p, MIN(trusted, end));
         assert_int_equal(partition_log_truncate_to(p->log, trusted), 0);
         follow_from(p, p->log);
         age(p->log);
@@ -176,18 +202,55 @@ static void move_at(struct pair *p, enum moment when, int64_t base_offset, int b
                                   when == STOPPED);
 }
 
-static void no_reader_gets_a_batch_at_a_wrong_offset(void **state)
+static void move_each_batch(void **state, bool has_gaps)
 {
         for (enum moment when = 0; when < N_MOMENTS; when++)
                 for (size_t i = 0; i < ARRAY_SIZE(BASES); i++)
                         for (int bit = 0; bit < 6; bit++) {
                                 struct pair p;
 
-                                pair_open(&p, state, 10);
-                                move_at(&p, when, BASES[i], bit);
+                                pair_open_as(&p, state, 10, has_gaps);
+                                move_at(&p, when, base_of(&p, i), bit);
                                 (void)heal(&p);
                                 pair_close(&p);
                         }
+}
+
+static void no_reader_gets_a_batch_at_a_wrong_offset(void **state)
+{
+        move_each_batch(state, true);
+}
+
+static void nor_does_one_in_a_log_without_gaps(void **state)
+{
+        move_each_batch(state, false);
+}
+
+static void a_search_does_not_pass_a_batch_whose_timestamp_was_lowered(void **state)
+{
+        int64_t offset = 0, timestamp = 0;
+        struct batch_meta b;
+        struct pair p;
+
+        pair_open(&p, state, 10);
+        assert_int_equal(segment_locate(p.log->segments.items[0], 32, &b), 0);
+        flip(&p, 0, SEGMENT_SUFFIX_LOG, b.position + MAX_TIMESTAMP_LAST_BYTE, 6);
+        assert_int_equal(partition_log_find_timestamp(p.log, 320, INT64_MAX, &offset, &timestamp), -EBADMSG);
+        pair_close(&p);
+}
+
+static void a_sound_last_batch_behind_a_gap_leaves_no_cut_file(void **state)
+{
+        struct pair p;
+
+        pair_open(&p, state, 10);
+        assert_int_equal(follow_made(p.log, &(struct made){.base_offset = 140, .epoch = 1}), 0);
+        assert_int_equal(partition_log_flush(p.log), 0);
+        partition_log_unref(p.log);
+        p.log = open_log(p.dir, &p.config, 141, false);
+        assert_int_equal(partition_log_end_offset(p.log), 141);
+        assert_int_equal(count_files(p.dir, ".cut"), 0);
+        pair_close(&p);
 }
 
 static void a_sound_log_is_not_suspect_after_a_restart(void **state)
@@ -344,6 +407,9 @@ int main(void)
         const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, memdir_setup, tmpdir_teardown)
                 T(no_reader_gets_a_batch_at_a_wrong_offset),
+                T(nor_does_one_in_a_log_without_gaps),
+                T(a_search_does_not_pass_a_batch_whose_timestamp_was_lowered),
+                T(a_sound_last_batch_behind_a_gap_leaves_no_cut_file),
                 T(a_sound_log_is_not_suspect_after_a_restart),
                 T(a_flipped_index_entry_is_ignored_or_repaired),
                 T(a_moved_batch_is_not_lent),

@@ -6,6 +6,14 @@
 
 #include "log/sparse_index.h"
 
+/* Or -errno. */
+static int floor_position(struct sparse_index *x, const char *path, int32_t offset)
+{
+        struct offset_entry e = {0};
+
+        return offset_index_floor(x, path, offset, &e) ?: e.position;
+}
+
 static void entries_are_found_in_memory_and_in_the_file(void **state)
 {
         const char *path = tmpdir_path(state, "0.index");
@@ -19,8 +27,7 @@ static void entries_are_found_in_memory_and_in_the_file(void **state)
                 int32_t position, offset;
 
                 for (int32_t o = 0; o < 10100; o += 7) {
-                        assert_int_equal(offset_index_floor(&x, path, o, &position), 0);
-                        assert_int_equal(position, MIN(o / 10, 1000) * 100);
+                        assert_int_equal(floor_position(&x, path, o), MIN(o / 10, 1000) * 100);
                 }
                 assert_int_equal(offset_index_last(&x, path, &offset, &position), 0);
                 assert_int_equal(offset, 10000);
@@ -36,17 +43,15 @@ static void recent_entries_are_found_without_the_file(void **state)
 {
         const char *path = tmpdir_path(state, "0.index");
         struct sparse_index x;
-        int32_t position;
 
         sparse_index_init(&x, OFFSET_INDEX_ENTRY);
         for (int32_t i = 1; i <= 1000; i++)
                 offset_index_append(&x, path, i, i * 100);
         assert_int_equal(unlink(path), 0);
         for (int32_t offset = 940; offset <= 1000; offset++) {
-                assert_int_equal(offset_index_floor(&x, path, offset, &position), 0);
-                assert_int_equal(position, offset * 100);
+                assert_int_equal(floor_position(&x, path, offset), offset * 100);
         }
-        assert_int_equal(offset_index_floor(&x, path, 500, &position), -ENOENT);
+        assert_int_equal(floor_position(&x, path, 500), -ENOENT);
         sparse_index_done(&x);
 }
 
@@ -118,8 +123,7 @@ static void truncation_drops_entries_from_memory_and_file(void **state)
                 assert_int_equal(sparse_index_write(&x, path), 0);
                 assert_int_equal(file_size(path), (want + 1) * 8);
                 sparse_index_done(&x);
-                assert_int_equal(offset_index_floor(&x, path, 9999, &position), 0);
-                assert_int_equal(position, 77);
+                assert_int_equal(floor_position(&x, path, 9999), 77);
                 sparse_index_done(&x);
         }
 }
