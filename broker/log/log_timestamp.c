@@ -12,6 +12,9 @@
  * One that grows more is answered with its first offset. */
 #define MAX_UNPACKED(size) MAX((size_t)1 << 20, 16 * (size))
 
+/* A search verifies so much of what it passes over. It passes more only where timestamps do not grow. */
+#define MAX_PASSED_BYTES (INT64_C(4) << 20)
+
 struct found {
         int64_t offset, timestamp;
 };
@@ -64,64 +67,57 @@ static int search_batch(const struct record_batch *b, const struct wanted *w, st
         return 1;
 }
 
-static int load_verified(struct segment *s, const struct batch_meta *meta, struct buf *bytes,
-                         struct record_batch *ret)
-{
-        int r = segment_read(s, meta->position, (size_t)meta->size, bytes);
-
-        if (r == 0)
-                r = record_batch_parse(bytes->data, bytes->len, ret);
-        if (r == 0 && record_batch_check(ret) < 0)
-                r = -EBADMSG;
-        return r < 0 ? r : moved_batch_check(s, INT64_MAX, meta->position, bytes->data, &bytes->len);
-}
-
 static int load_and_search(struct segment *s, const struct batch_meta *meta, const struct wanted *w,
                            struct found *ret)
 {
         cleanup_with(buf_donep) struct buf bytes = {0};
         struct record_batch b;
+        int r = segment_read(s, meta->position, (size_t)meta->size, &bytes);
 
-        return load_verified(s, meta, &bytes, &b) ?: search_batch(&b, w, ret);
+        if (r == 0)
+                r = record_batch_parse(bytes.data, bytes.len, &b);
+        if (r == 0 && record_batch_check(&b) < 0)
+                r = -EBADMSG;
+        if (r == 0)
+                r = moved_batch_check(s, INT64_MAX, meta->position, bytes.data, &bytes.len);
+        return r < 0 ? r : search_batch(&b, w, ret);
 }
 
-struct trail {                      /* of a walk */
-        struct batch_meta previous; /* size 0: none */
-        int64_t next_offset;        /* no batch that follows begins below it */
-        bool follows_gap;           /* the batch in hand does */
+struct trail {               /* of a walk */
+        int64_t start;       /* position */
+        int64_t next_offset; /* no batch that follows begins below it */
+        bool follows_gap;    /* the batch in hand does */
 };
 
 /* The CRC covers no offset, so only the neighbours show that one was lowered. */
 static int next_in_order(struct segment_walk *w, struct trail *t, struct batch_meta *b)
 {
-        int r;
+        int r = batch_cursor_next(&w->cursor, b);
 
-        t->previous = *b;
-        r = batch_cursor_next(&w->cursor, b);
         if (r <= 0)
                 return r;
         if (b->base_offset < t->next_offset)
                 return -EBADMSG;
         /* The time index has confirmed a batch at which the walk begins within the segment. */
-        t->follows_gap = b->base_offset > t->next_offset && (t->previous.size > 0 || b->position == 0);
+        t->follows_gap = b->base_offset > t->next_offset && (b->position > t->start || b->position == 0);
         t->next_offset = b->last_offset + 1;
         return 1;
 }
 
-/* The search ends at @b. It must not have been raised, and its predecessor must not have been passed over
- * because of a damaged timestamp. */
+/* A batch that seems too old may have a damaged timestamp. */
+static int pass_over(struct segment_walk *w, const struct trail *t, const struct batch_meta *b)
+{
+        return b->position - t->start < MAX_PASSED_BYTES ? batch_cursor_check_crc(&w->cursor, b) : 0;
+}
+
+/* The search ends at @b, whose offset must not have been raised. */
 static int confirm(struct segment_walk *w, const struct trail *t, const struct batch_meta *b,
                    int64_t end_offset)
 {
         struct batch_meta next = {.base_offset = end_offset};
-        cleanup_with(buf_donep) struct buf bytes = {0};
-        struct record_batch previous;
-        int r = t->previous.size > 0 ? load_verified(w->segment, &t->previous, &bytes, &previous) : 0;
+        int r = t->follows_gap ? batch_cursor_next(&w->cursor, &next) : 0;
 
-        if (r < 0 || !t->follows_gap)
-                return r;
-        r = batch_cursor_next(&w->cursor, &next);
-        return r < 0 ? r : b->last_offset < next.base_offset ? 0 : -EBADMSG;
+        return r < 0 ? r : t->follows_gap && b->last_offset >= next.base_offset ? -EBADMSG : 0;
 }
 
 /* @end_offset: of the segment. */
@@ -130,25 +126,24 @@ static int search_segment(struct segment *s, const struct wanted *wanted, int64_
 {
         uint8_t window[SEGMENT_WINDOW];
         struct trail trail = {.next_offset = s->base_offset};
-        struct batch_meta meta = {0};
         struct segment_walk w;
-        int64_t position;
-        int r = segment_floor_timestamp(s, wanted->timestamp, &position);
+        struct batch_meta meta;
+        int r = segment_floor_timestamp(s, wanted->timestamp, &trail.start);
 
         if (r == 0)
-                r = segment_walk_init(&w, s, position, window, sizeof(window));
+                r = segment_walk_init(&w, s, trail.start, window, sizeof(window));
         if (r < 0)
                 return r;
         while ((r = next_in_order(&w, &trail, &meta)) > 0 && meta.base_offset < wanted->bound) {
-                if (meta.max_timestamp < wanted->timestamp || meta.last_offset < wanted->from)
+                if (meta.last_offset < wanted->from)
                         continue;
-                if (wanted->whole) {
+                if (meta.max_timestamp < wanted->timestamp)
+                        r = pass_over(&w, &trail, &meta);
+                else if (wanted->whole)
                         *ret = (struct found){.offset = MAX(meta.base_offset, wanted->from),
                                               .timestamp = meta.max_timestamp};
-                        r = 1;
-                        break;
-                }
-                r = load_and_search(s, &meta, wanted, ret);
+                else
+                        r = load_and_search(s, &meta, wanted, ret);
                 if (r != 0)
                         break;
         }
@@ -165,7 +160,8 @@ static bool skip_segment(struct segment *s, bool last, int64_t timestamp)
 {
         int64_t newest;
 
-        return !last && segment_read_max_timestamp(s, &newest) == 0 && newest < timestamp;
+        return !last && segment_read_max_timestamp(s, &newest) == 0 && newest < timestamp &&
+               !atomic_load(&s->times_disputed);
 }
 
 static int find_from(struct partition_log *l, int64_t timestamp, int64_t bound, bool whole,

@@ -691,7 +691,9 @@ int segment_read_max_timestamp(struct segment *s, int64_t *ret)
                 *ret = newest;
                 return 0;
         }
-        if (indexed_max_timestamp(s, &newest, &position) < 0 || !is_borne_out(s, newest, position)) {
+        r = indexed_max_timestamp(s, &newest, &position);
+        atomic_store(&s->times_disputed, r == -EBADMSG);
+        if (r < 0 || !is_borne_out(s, newest, position)) {
                 newest = -1;
                 r = scan_max_timestamp(s, 0, &newest);
         }

@@ -61,6 +61,7 @@ struct segment {
         _Atomic int64_t lent_end;   /* bytes before it were lent, and may be on their way for long */
         _Atomic int64_t
                 sealed_max_timestamp; /* what segment_read_max_timestamp() found, or SEGMENT_UNKNOWN */
+        atomic_bool times_disputed;   /* the batches that it has read contradict the time index */
         _Atomic enum segment_condition condition;
         bool blocks_retention; /* by times in the future; the partition's lock */
         struct cached_file file;

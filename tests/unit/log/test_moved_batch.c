@@ -228,15 +228,28 @@ static void nor_does_one_in_a_log_without_gaps(void **state)
 
 static void a_search_does_not_pass_a_batch_whose_timestamp_was_lowered(void **state)
 {
-        int64_t offset = 0, timestamp = 0;
-        struct batch_meta b;
-        struct pair p;
+        for (size_t i = 0; i < 2 * ARRAY_SIZE(BASES); i++) {
+                const int64_t base = BASES[i / 2], newest = 10 * base + 1;
+                const int bit = 63 - __builtin_clzll((uint64_t)newest);
+                int64_t offset = 0, timestamp = 0, next;
+                struct batch_meta b;
+                struct pair p;
 
-        pair_open(&p, state, 10);
-        assert_int_equal(segment_locate(p.log->segments.items[0], 32, &b), 0);
-        flip(&p, 0, SEGMENT_SUFFIX_LOG, b.position + MAX_TIMESTAMP_LAST_BYTE, 6);
-        assert_int_equal(partition_log_find_timestamp(p.log, 320, INT64_MAX, &offset, &timestamp), -EBADMSG);
-        pair_close(&p);
+                pair_open(&p, state, 10);
+                cleanup_with(segment_unrefp) struct segment *s = log_segment_for(p.peer, base, &next);
+
+                assert_int_equal(segment_locate(s, base, &b), 0);
+                if (i % 2)
+                        p.log = partition_log_free(p.log);
+                flip(&p, s->base_offset, SEGMENT_SUFFIX_LOG, b.position + MAX_TIMESTAMP_LAST_BYTE - bit / 8,
+                     bit % 8);
+                if (i % 2)
+                        p.log = open_log(p.dir, &p.config, INT64_MAX, true);
+                assert_int_equal(partition_log_find_timestamp(p.log, newest, INT64_MAX, &offset, &timestamp),
+                                 -EBADMSG);
+                s = segment_unref(s);
+                pair_close(&p);
+        }
 }
 
 static void a_sound_last_batch_behind_a_gap_leaves_no_cut_file(void **state)
