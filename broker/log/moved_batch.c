@@ -105,7 +105,7 @@ static int copy_entries(struct segment *s, int64_t position, uint32_t *next, str
 /* An index that cannot be read proves nothing. */
 static struct moved find_moved(struct segment *s, const struct range *in)
 {
-        struct offset_entry entries[ENTRIES_MAX];
+        struct offset_entry entries[ENTRIES_MAX] = {};
         struct moved m = {.position = -1};
         /* No more batches fit into the range, which bounds the work for an index of zeros. */
         size_t left = in->len / RECORD_BATCH_HEADER_BYTES + 2;

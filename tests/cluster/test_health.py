@@ -156,6 +156,11 @@ class Disks(HealthCase):
             with contextlib.suppress(EOFError, ConnectionError), Link(victim, 60) as link:
                 return link.produce("stayed", k.batch([b"x"]))["error"] == 0
 
+        def first_responses():
+            """One accepted connection does not show that the broker has stopped turning others away."""
+            with contextlib.suppress(EOFError, ConnectionError), GroupLink(victim, group) as link:
+                return link.committed("resumed"), link.produce("resumed", k.batch([b"x"]), acks=1)["error"]
+
         self.fault.write_text(f"hang:{victim.dir}/data")
         c.wait_for("it turns its clients away", lambda: self.health(victim) == ("disk_hung", True))
         c.wait_for("the next coordinator has a later offset", commit_elsewhere)
@@ -164,9 +169,7 @@ class Disks(HealthCase):
         self.addCleanup(controller.signal, signal.SIGCONT)
         self.fault.unlink()
         c.wait_for("it accepts clients again", serves_what_stayed)
-        with GroupLink(victim, group) as link:
-            self.assertEqual(link.committed("resumed"), (NOT_COORDINATOR, -1))
-            self.assertEqual(link.produce("resumed", k.batch([b"x"]), acks=1)["error"], NOT_LEADER)
+        self.assertEqual(c.wait_for("it responds", first_responses), ((NOT_COORDINATOR, -1), NOT_LEADER))
         controller.signal(signal.SIGCONT)
         self.wait_returned(victim, "resumed")
         self.cluster.client("topics", "delete", "stayed", "--bootstrap", self.cluster.bootstrap, check=True)
